@@ -35,8 +35,9 @@ Result Await(Call&& call) {
   };
   const auto answer = std::make_shared<Answer>();
   std::forward<Call>(call)([answer](Result result) {
-    const std::lock_guard<std::mutex> lock(answer->mutex);
+    std::unique_lock<std::mutex> lock(answer->mutex);
     answer->result = std::move(result);
+    lock.unlock();  // or the woken thread would sleep again, for the mutex
     answer->came.notify_all();
   });
   std::unique_lock<std::mutex> lock(answer->mutex);

@@ -11,8 +11,7 @@
 // attempt. Each member remembers the results that its own state machine computed, and the retry may reach any member.
 // The state machine must therefore compute the same results on every member.
 //
-// A remote client can set ProposalClientOptions::exactly_once, and ProposalClient then manages the session and the
-// retries.
+// Write does all of that for you, on a member and on a ProposalClient.
 //
 // The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When the quorum holds too
 // many sessions or proposals, the least recently used session expires, and its proposals fail with kSessionExpired. A
@@ -58,6 +57,7 @@ inline constexpr uint64_t kSessionWindowMax = 1u << 16;
 inline constexpr size_t kSessionProposalsMax = 1u << 18;
 // The limits on the size of remembered results, per proposal and in total. The quorum drops the oldest results first.
 // If a proposal's results were dropped, a retry fails with kTooLarge and isn't applied again.
+// Writes that share a proposal each have the first limit to themselves.
 inline constexpr size_t kSessionResultBytesMax = 1u << 20;
 inline constexpr size_t kSessionResultsBytesMax = 32u << 20;
 }  // namespace limits

@@ -48,6 +48,7 @@
 #include "quorate/sharded_state.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/tls.h"
+#include "quorate/write_options.h"
 
 namespace quorate {
 
@@ -69,10 +70,7 @@ struct DeclaredTopic {
   std::function<void(QuorumOptions& options)> configure_group = {};
 };
 
-struct KeyedWriteOptions {
-  absl::Duration timeout = absl::Seconds(5);  // over all attempts; positive and finite
-  bool frees_space = false;                   // Proposal::frees_space
-};
+using KeyedWriteOptions = WriteOptions;  // its name in release 0.5
 
 struct ClusterListenerOptions {
   // A host replaces the one at which the instance listens; "0.0.0.0" means all interfaces. A port replaces a
@@ -151,9 +149,9 @@ class ClusterMember {
   // Replicates the record exactly once, and returns what Apply left as its result. After an error, OutcomeOf says
   // whether the record may still take effect. Writes that overlap may be applied in any order.
   absl::StatusOr<std::string> Write(absl::string_view topic, absl::string_view key, std::string record,
-                                    const KeyedWriteOptions& options = {});
-  virtual void Write(absl::string_view topic, absl::string_view key, std::string record,
-                     const KeyedWriteOptions& options, KeyedDone done);
+                                    const WriteOptions& options = {});
+  virtual void Write(absl::string_view topic, absl::string_view key, std::string record, const WriteOptions& options,
+                     KeyedDone done);
 
   // Returns what the state machine's Query answers, once it has every write that had completed before this call.
   absl::StatusOr<std::string> Query(absl::string_view topic, absl::string_view key, std::string question,

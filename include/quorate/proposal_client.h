@@ -5,13 +5,11 @@
 //   quorate::ProposalClientOptions options;
 //   options.servers = {{"", "host-1", 9093}, {"", "host-2", 9093}, {"", "host-3", 9093}};   // any that are known
 //   auto client = quorate::ProposalClient::Create(std::move(options));
-//   (*client)->Propose("+1", {}, [](absl::StatusOr<quorate::Proposed> reply) {
-//     // OK: on the disks of a majority. Else OutcomeOf(reply.status()) says whether it can still take effect.
-//   });
+//   absl::StatusOr<std::string> result = (*client)->Write("+1");   // applied exactly once
 //
-// It finds the leader, follows its successors, and repeats what is known not to have been applied until the deadline.
-// What may have been applied is only repeated when the caller says that twice is as good as once (`idempotent`),
-// or when a client session makes sure that it applies once (`exactly_once`).
+// It finds the leader, follows its successors, and repeats a Write until the deadline. Propose repeats only what is
+// known not to have been applied, unless the caller says that twice is as good as once (`idempotent`), or sets
+// `exactly_once`.
 //
 // Two ways to the leader, with the same answers: over one stream, on which many proposals share a message; or by one
 // unary call each, for where streams aren't welcome. The stream takes a fraction of the CPU.
@@ -36,8 +34,10 @@
 #include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/quorum_node.h"
+#include "quorate/security.h"
 #include "quorate/tls.h"
 #include "quorate/types.h"
+#include "quorate/write_options.h"
 
 namespace quorate {
 
@@ -70,6 +70,8 @@ struct ProposalClientOptions {
   // A topic with state machines. `servers` are then addresses in ClusterMemberOptions::members, or any instance's
   // `address`. Proposals always apply exactly once. Leave `mode`, `forwarding` and `group` as they are.
   std::string topic = {};
+  // The login, with SCRAM or PLAIN. Only for a client with a topic; a QuorumMember knows its clients by `tls`.
+  std::optional<SaslOptions> sasl = {};
 };
 
 struct ProposeOptions {
@@ -94,6 +96,14 @@ class ProposalClient {
   // kInvalidArgument for options that make no sense. Connects to nobody yet.
   static absl::StatusOr<std::unique_ptr<ProposalClient>> Create(ProposalClientOptions options);
   virtual ~ProposalClient() = default;  // = Close()
+
+  // Replicates the record exactly once, whatever `exactly_once` says, and returns what Apply left as its result. Writes
+  // that overlap may be applied in any order. The forms without `done` block, and fail with kRefused inside a callback.
+  absl::StatusOr<std::string> Write(std::string record, const WriteOptions& options = {});
+  virtual void Write(std::string record, const WriteOptions& options, WriteDone done);
+  // Instead of Write, for a client with a topic: as ClusterMember::Write.
+  absl::StatusOr<std::string> WriteByKey(absl::string_view key, std::string record, const WriteOptions& options = {});
+  virtual void WriteByKey(absl::string_view key, std::string record, const WriteOptions& options, WriteDone done);
 
   virtual void Propose(std::string record, const ProposeOptions& options,
                        absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) = 0;

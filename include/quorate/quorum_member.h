@@ -43,6 +43,7 @@
 #include "quorate/storage_adapters.h"
 #include "quorate/tls.h"
 #include "quorate/transport_adapters.h"
+#include "quorate/write_options.h"
 
 namespace quorate {
 
@@ -162,7 +163,10 @@ class QuorumMember {
 
   // Replicates the record exactly once, and returns what Apply left as its result, once it is applied here. After an
   // error, OutcomeOf says whether the record may still take effect. QuorumNode::Write takes several records.
-  absl::StatusOr<std::string> Write(std::string record, absl::Duration timeout = absl::Seconds(5));
+  absl::StatusOr<std::string> Write(std::string record, const WriteOptions& options = {});
+  void Write(std::string record, const WriteOptions& options, WriteDone done);
+  // The same with only a timeout.
+  absl::StatusOr<std::string> Write(std::string record, absl::Duration timeout);
   void Write(std::string record, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done,
              absl::Duration timeout = absl::Seconds(5));
 

@@ -32,7 +32,9 @@ void Strand::Drain(const absl::FunctionRef<void()>* first) {
   const InvariantScope invariants;  // what breaks in a task, or in the flush, is for the flush to take
   for (int round = 0; round < kRoundsMax; ++round) {
     runner_.store(std::this_thread::get_id(), std::memory_order_relaxed);
-    if (first != nullptr) {
+    const bool is_alone = first != nullptr;
+    skips_flush_ = false;
+    if (is_alone) {
       RunTurn(*std::exchange(first, nullptr));
     } else {
       {
@@ -42,7 +44,7 @@ void Strand::Drain(const absl::FunctionRef<void()>* first) {
       for (Task& task : round_) RunTurn([&] { std::move(task)(); });
       round_.clear();
     }
-    if (flush_) RunTurn([&] { flush_(); });
+    if (flush_ && !(is_alone && skips_flush_)) RunTurn([&] { flush_(); });
     runner_.store(std::thread::id(), std::memory_order_relaxed);
     std::lock_guard<std::mutex> lock(mutex_);
     if (queue_.empty()) {

@@ -62,6 +62,9 @@ class Strand {
     }
   }
 
+  // A task says that it has left nothing to flush. That counts only if Enter runs it as a round of its own.
+  void SkipFlush() { skips_flush_ = true; }
+
   // Returns after `task` has run. A call from inside the strand runs the task at once.
   void RunAndWait(absl::AnyInvocable<void()> task);
 
@@ -90,6 +93,7 @@ class Strand {
   std::vector<Task> queue_;          // guarded by mutex_
   bool running_ = false;             // guarded by mutex_; if true, a runner will check queue_ again
   bool parked_ = false;              // guarded by mutex_; true from a handover until a new runner takes over
+  bool skips_flush_ = false;         // only used by the runner
   std::condition_variable changed_;  // notified when parked_ is set, and when a task of RunAndWait has run
   std::vector<Task> round_;          // the tasks of the current round; a member, to reuse its memory
   std::atomic<std::thread::id> runner_{};

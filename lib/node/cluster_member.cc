@@ -136,7 +136,7 @@ class RunningMember final : public ClusterMember {
     return stopped;
   }
 
-  void Write(absl::string_view topic, absl::string_view key, std::string record, const KeyedWriteOptions& options,
+  void Write(absl::string_view topic, absl::string_view key, std::string record, const WriteOptions& options,
              KeyedDone done) override {
     keys_->Write(topic, key, std::move(record), options, std::move(done));
   }
@@ -265,7 +265,7 @@ absl::Status ClusterMember::RunUntilSignalled(absl::Duration shutdown_deadline) 
 }
 
 absl::StatusOr<std::string> ClusterMember::Write(absl::string_view topic, absl::string_view key, std::string record,
-                                                 const KeyedWriteOptions& options) {
+                                                 const WriteOptions& options) {
   return node::KeyService::Wait(
       [&](KeyedDone done) { Write(topic, key, std::move(record), options, std::move(done)); });
 }
@@ -277,7 +277,7 @@ absl::StatusOr<std::string> ClusterMember::Query(absl::string_view topic, absl::
 }
 
 void ClusterMember::Write(absl::string_view /*topic*/, absl::string_view /*key*/, std::string /*record*/,
-                          const KeyedWriteOptions& /*options*/, KeyedDone done) {
+                          const WriteOptions& /*options*/, KeyedDone done) {
   if (done) std::move(done)(absl::UnimplementedError("this subclass of ClusterMember lacks Write"));
 }
 

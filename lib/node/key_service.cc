@@ -85,7 +85,7 @@ void KeyService::Serve(InstancePort port) {
       absl::StatusOr<KeyRequest> request = service::DecodeKeyRequest(remote.payload);
       if (!request.ok()) return std::move(reply)(request.status());
       // The wire has whole milliseconds, and a node refuses a timeout of 0 as invalid.
-      request->proposal.timeout = std::max(remote.timeout, absl::Milliseconds(1));
+      request->proposal.timeout = std::max(std::min(remote.timeout, request->proposal.timeout), absl::Milliseconds(1));
       self->OnRequest(*std::move(request), &remote, std::move(reply));
     });
   }
@@ -101,11 +101,12 @@ void KeyService::Stop() {
 
 // ---- The application's calls ----
 
-void KeyService::Write(absl::string_view topic, absl::string_view key, std::string record,
-                       const KeyedWriteOptions& options, Done done) {
+void KeyService::Write(absl::string_view topic, absl::string_view key, std::string record, const WriteOptions& options,
+                       Done done) {
   service::KeyCall call{.topic = std::string(topic), .key = std::string(key), .timeout = options.timeout};
   call.records.push_back(std::move(record));
   call.frees_space = options.frees_space;
+  call.host_version = options.host_version;
   Call(std::move(call), std::move(done));
 }
 

@@ -40,7 +40,7 @@ class KeyService : public std::enable_shared_from_this<KeyService> {
   explicit KeyService(Parts parts) : parts_(std::move(parts)) {}
 
   // As in ClusterMember.
-  void Write(absl::string_view topic, absl::string_view key, std::string record, const KeyedWriteOptions& options,
+  void Write(absl::string_view topic, absl::string_view key, std::string record, const WriteOptions& options,
              Done done);
   void Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout, Done done);
   // Waits for the one of them that `call` makes.

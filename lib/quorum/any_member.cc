@@ -121,11 +121,20 @@ void AnyMember::OnConnected(NodeId peer) {
 
 void AnyMember::Step() {
   if (!context_.fault.ok()) return;
-  writes_.Step(feed_.applied_end());
+  writes_.NoteApplied(feed_.applied_end());
   do {
     desk_.SendResults([this](CallAttempt attempt, SideResult result) { caller_.OnResult(attempt, std::move(result)); });
+    writes_.Send(caller_.WouldWait());
     caller_.Step();
-  } while (desk_.has_results());
+  } while (desk_.has_results() || writes_.IsDue());
+  writes_.Complete();
+}
+
+void AnyMember::SendWaitingWrites() {
+  if (!context_.runs() || !has_writes()) return;
+  writes_.Send(/*would_wait=*/false);
+  caller_.EndGathering();
+  Step();
 }
 
 void AnyMember::OnTime(Instant now) {
@@ -137,7 +146,7 @@ void AnyMember::OnTime(Instant now) {
 void AnyMember::FailAll(const absl::Status& why) {
   early_.Release();  // each is refused as a new call would be
   caller_.FailAll(why);
-  writes_.FailCommitted(why);
+  writes_.FailAll(why);
   comparisons_.Fail(why);
 }
 

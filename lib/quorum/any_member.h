@@ -38,6 +38,9 @@ class AnyMember final : private PeerLinks::SideHandler {
   void AfterEvents() {
     if (has_writes() || !caller_.empty() || desk_.has_results()) Step();
   }
+  [[nodiscard]] bool IsWriteDue() const { return writes_.IsDue(); }
+  // An orderly stop completes only the writes that are under way.
+  void SendWaitingWrites();
   void OnTime(Instant now);
   void SetHistory(HistoryId history) { link_.SetHistory(history); }
   void FailAll(const absl::Status& why);

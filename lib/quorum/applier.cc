@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 #include "quorum/digest_orders.h"
+#include "quorum/gathering.h"
 #include "quorum/side_link.h"
 #include "raft/control_records.h"
 
@@ -234,9 +235,12 @@ absl::Status Applier::Commit(bool has_records) {
 absl::StatusOr<Proposed> Applier::AnswerRepetition(Skipped& skipped) const {
   if (ReasonOf(skipped.response.status()) != Reason::kTooLarge) return std::move(skipped.response);
   const auto first = std::ranges::find_if(admitted_, [&](const Admitted& proposal) {
-    return proposal.id.session == skipped.id.session && proposal.id.sequence == skipped.id.sequence;
+    return proposal.id.session == skipped.id.session && proposal.id.sequence == SequenceOf(skipped.id);
   });
-  if (first == admitted_.end()) return std::move(skipped.response);
+  const uint64_t inquired = InquiredRecord(skipped.id);
+  if (first == admitted_.end() || inquired > first->results.size()) return std::move(skipped.response);
+  if (inquired != 0)
+    return Proposed{first->offset + static_cast<int64_t>(inquired - 1), first->epoch, {first->results[inquired - 1]}};
   return Proposed{first->offset, first->epoch, {first->results.begin(), first->results.end()}};
 }
 

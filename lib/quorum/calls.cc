@@ -13,6 +13,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/digest_orders.h"
+#include "quorum/gathering.h"
 #include "quorum/session_table.h"
 
 namespace quorate::quorum {
@@ -79,20 +80,21 @@ absl::Status EncodeForSession(Proposal* proposal, const EngineContext& context) 
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      "a proposal with an id needs at least one record, and its session must come from OpenSession");
   }
-  if (id.settled_below > id.sequence) {
+  if (id.settled_below > SequenceOf(id)) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("settled_below is ", id.settled_below, ", above the sequence ", id.sequence));
   }
-  if (id.sequence - id.settled_below >= limits::kSessionWindowMax) {
+  if (SequenceOf(id) - id.settled_below >= limits::kSessionWindowMax) {
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                      absl::StrCat("sequence ", id.sequence, " must be less than ", limits::kSessionWindowMax,
                                   " ahead of settled_below, which is ", id.settled_below));
   }
   if (id.opens_session()) {
     // The level needn't be committed yet, because its record precedes this one.
-    const bool is_random = context.runs() && context.core->level().latest >= kRandomSessionsLevel;
-    proposal->records = {
-        EncodeOpenSession(context.options.sessions_max, is_random ? context.dependencies.random : nullptr)};
+    const int level = context.runs() ? context.core->level().latest : 0;
+    Random* const random = level >= kRandomSessionsLevel ? context.dependencies.random : nullptr;
+    const bool gathers = level >= kGatheringLevel && id == kOpenGatheringSession;
+    proposal->records = {EncodeOpenSession(context.options.sessions_max, random, gathers)};
   } else {
     AddSessionPrefixes(id, absl::MakeSpan(proposal->records));
   }
@@ -158,7 +160,7 @@ absl::Status Calls::Refusal() const {
 // On the leader, this function checks the release of every member. A member announces its release when it connects, so
 // a voter that hasn't connected yet counts as too old. On a follower, the function checks only the leader's release.
 // That check keeps the follower from forwarding a session's proposal to a leader that is too old.
-absl::Status Calls::CheckSessionReaders(bool is_active) const {
+absl::Status Calls::CheckSessionReaders(const ProposalId& id, bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   // A risen level shuts the older releases out, so a member that is down needn't be heard.
   if (context_.core->level().latest > kQuorumLevelMin && peers_.versions().least_announced() >= kSessionsLevel)
@@ -172,7 +174,9 @@ absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (leads && !is_active) {
     return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "the leader was just elected, and is applying its log");
   }
-  return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+  // A Write waits for a member that hasn't connected yet.
+  const bool may_pass = id == kOpenGatheringSession && !peers_.IsConnected(least.node);
+  return MakeError(may_pass ? Reason::kLeaderNotReady : Reason::kUnsupportedVersion, Outcome::kNotApplied,
                    absl::StrCat("a quorum's first client session needs all members on quorate 0.3 or later, and node ",
                                 least.node.value(), " is older or hasn't connected yet: upgrade or start it"));
 }
@@ -180,7 +184,7 @@ absl::Status Calls::CheckSessionReaders(bool is_active) const {
 // Only the leader judges, because the other members may run another version of the application.
 bool Calls::NeedsValidation(const Proposal& proposal) const {
   if (!context_.options.validate || proposal.records.empty() || !Refusal().ok()) return false;
-  return !proposal.id.has_value() || proposal.id->session != kDigestMarkSession;
+  return !proposal.id.has_value() || (proposal.id->session != kDigestMarkSession && InquiredRecord(*proposal.id) == 0);
 }
 
 void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
@@ -201,7 +205,7 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_activ
   waiter->in_session = proposal.id.has_value();
   absl::Status refusal = waiter->in_session ? EncodeForSession(&proposal, context_) : absl::OkStatus();
   if (refusal.ok()) refusal = CheckProposal(proposal.records, &waiter->bytes);
-  if (refusal.ok() && waiter->in_session) refusal = CheckSessionReaders(is_active);
+  if (refusal.ok() && waiter->in_session) refusal = CheckSessionReaders(*proposal.id, is_active);
   if (refusal.ok()) refusal = Refusal();
   if (refusal.ok() && proposal.expected_epoch.has_value() && *proposal.expected_epoch != context_.core->epoch()) {
     refusal = MakeError(Reason::kEpochMismatch, Outcome::kNotApplied,
@@ -307,19 +311,19 @@ bool Calls::MayAppend() const {
 bool Calls::IsBatchDue() {
   if (!proposals_.has_queued() || !MayAppend() || !context_.turns.MayAppend()) return false;
   // A turn at the host's window would be lost by waiting.
-  return (context_.turns.Has(Work::kWindow) || IsLogReady()) && admission_.MayAppend();
+  return (context_.turns.Has(Work::kWindow) || !AwaitsLog()) && admission_.MayAppend();
 }
 
-bool Calls::IsLogReady() const {
+bool Calls::AwaitsLog() const {
   // Normally, proposals wait until the previous append is synced, or until they fill a batch. A new leader makes one
   // exception: it appends its first proposals without waiting for the sync of its LeaderChange record. The proposals
   // thus reach the log before the followers begin to fetch. Each follower then receives the LeaderChange record and the
   // proposals in one message, and needs only one sync for both.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
   const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
-  if (!must_wait || proposals_.queued_bytes() >= context_.options.batch_bytes_max) return true;
+  if (!must_wait || proposals_.queued_bytes() >= context_.options.batch_bytes_max) return false;
   // M-70: the followers have committed everything without this disk, so they would idle until it has synced.
-  return context_.core->high_watermark() == context_.core->log_end().end && log_.HasRoom();
+  return context_.core->high_watermark() != context_.core->log_end().end || !log_.HasRoom();
 }
 
 // Appends the queued proposals as one batch. Returns true if there are effects to perform now.

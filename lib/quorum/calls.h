@@ -96,6 +96,8 @@ class Calls {
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
   [[nodiscard]] bool MayAppend() const;
   [[nodiscard]] bool IsBatchDue();
+  // Whether a proposal would wait for a write to the log that is in flight.
+  [[nodiscard]] bool AwaitsLog() const;
   bool AppendProposals();
   bool AskForReads();  // returns true if there are effects to perform now
   // Completes the calls whose outcomes the Raft core reports in `effects`.
@@ -116,10 +118,9 @@ class Calls {
   void StampWith(const VoterClocks* clocks) { clocks_ = clocks; }
 
  private:
-  [[nodiscard]] absl::Status CheckSessionReaders(bool is_active) const;
+  [[nodiscard]] absl::Status CheckSessionReaders(const ProposalId& id, bool is_active) const;
   [[nodiscard]] bool NeedsValidation(const Proposal& proposal) const;
   void ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active);
-  [[nodiscard]] bool IsLogReady() const;
   void FinishRead(raft::ReadOutcome outcome);
   [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
 

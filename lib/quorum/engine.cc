@@ -349,14 +349,25 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
 
 void Engine::Propose(Proposal proposal, ProposalDone done) {
   context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
+    const bool may_reach_core = proposal.host_version > 0;
     calls_.Propose(std::move(proposal), std::move(done), IsActiveLeader());
+    if (!may_reach_core) SkipFlushIfOnlyQueued();
   });
 }
 
 void Engine::Write(Proposal proposal, ProposalDone done) {
   context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
     any_member_.Write(std::move(proposal), std::move(done));
+    SkipFlushIfOnlyQueued();
   });
+}
+
+// The event that the queue waits for brings its own flush. A host must hear of each call, because it counts the memory.
+void Engine::SkipFlushIfOnlyQueued() {
+  if (context_.tenancy != nullptr || !context_.runs() || calls_.IsBatchDue() || any_member_.IsWriteDue()) return;
+  if (!calls_.proposals().has_queued() && !any_member_.has_writes()) return;
+  if (timer_armed_for_ <= std::min(calls_.NextDeadline(), any_member_.NextDeadline()) && !HaltIfBroken())
+    context_.strand.SkipFlush();
 }
 
 void Engine::ReadBarrier(absl::Duration timeout, ReadDone done) {
@@ -502,7 +513,8 @@ void Engine::Flush() {
   if (context_.tenancy != nullptr && context_.core->asleep()) context_.core->Tick(Now());  // its time stands still
   do {
     if (context_.stopped) return;
-    if (feed_.apply_stalled()) feed_.WatchApply();  // the timer finds the beginning of a stall
+    if (feed_.apply_stalled()) feed_.WatchApply();            // the timer finds the beginning of a stall
+    if (any_member_.IsWriteDue()) any_member_.AfterEvents();  // so that the writes join this batch
     calls_.AskForReads();
     do {
       PerformEffects(TakeEffects());
@@ -584,10 +596,13 @@ raft::Effects Engine::TakeEffects() {
 }
 
 void Engine::PerformEffects(raft::Effects&& effects) {
-  log_.Store(effects);
+  // A follower's copy takes longer than the leader's own, so it gets the head start.
+  const bool sends_first = context_.core->role() == ReplicaRole::kLeader;
+  if (!sends_first) log_.Store(effects);
   snapshot_driver_.HoldEmptyOffers(effects);
   if (context_.is_unsound()) WithholdOffers(effects);
   peers_.Send(effects);
+  if (sends_first) log_.Store(effects);
   log_.ReadForFollowers(effects);
   snapshot_driver_.PerformSnapshotEffects(effects);
   if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
@@ -710,6 +725,7 @@ void Engine::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl
     shutdown_deadline_ = std::min(shutdown_deadline_, now + deadline);
     drain_deadline_ = std::min(drain_deadline_, now + deadline / 2);
     if (context_.stopping) return;
+    any_member_.SendWaitingWrites();
     context_.stopping = true;
     if (context_.core == nullptr) {  // never started: nothing to hand over
       FinishShutdown(absl::OkStatus());

@@ -194,6 +194,7 @@ class Engine final {
   void PerformEffects(raft::Effects&& effects);
   void UpdateLeadership();
   void ReportToHost();
+  void SkipFlushIfOnlyQueued();
   void ArmTimer();
   void OnTimer();
 

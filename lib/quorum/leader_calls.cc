@@ -25,19 +25,15 @@ void PutAttempt(CallAttempt attempt, std::string* out) {
 
 CallAttempt TakeAttempt(ByteReader* in) { return {in->Take<uint64_t>(), in->Take<uint32_t>()}; }
 
-bool IsCuredByNextLeader(Reason reason) {
-  return reason == Reason::kNotLeader || reason == Reason::kNoLeader || reason == Reason::kLeadershipLost ||
-         reason == Reason::kEpochMismatch || reason == Reason::kLeaderNotReady || reason == Reason::kShuttingDown ||
-         reason == Reason::kHalted;
+// SetVoters tells its caller of a new voter that can't be reached, and of a rival change.
+bool MayPassForMember(CallKind kind, const absl::Status& error) {
+  const Reason reason = ReasonOf(error);
+  if (kind == CallKind::kSetVoters && (reason == Reason::kUnreachable || reason == Reason::kChangePending))
+    return false;
+  return MayPass(error, /*repeatable=*/true);
 }
 
 }  // namespace
-
-absl::Status WithOutcome(const absl::Status& error, Outcome outcome) {
-  StatusDetail detail = DetailOf(error).value_or(StatusDetail());
-  detail.outcome = outcome;
-  return MakeError(detail, error.message());
-}
 
 // ---- The leader's end ----
 
@@ -126,8 +122,14 @@ void LeaderDesk::SendResults(OwnResult own) {
 
 void LeaderCaller::Call(CallKind kind, std::string request, Instant deadline, Done done) {
   const uint64_t id = ++last_call_;
-  Requeue(id,
-          calls_.emplace_hint(calls_.end(), id, Pending{kind, std::move(request), deadline, std::move(done)})->second);
+  Pending call{kind, std::move(request), deadline, std::move(done), deadline - context_.Now()};
+  Requeue(id, calls_.emplace_hint(calls_.end(), id, std::move(call))->second);
+}
+
+bool LeaderCaller::WouldWait() const {
+  if (context_.stopping) return false;
+  if (context_.core->role() == ReplicaRole::kLeader) return local_.AwaitsLog();
+  return bytes_on_wire_ > 0 && context_.Now() < next_message_at_;
 }
 
 NodeId LeaderCaller::KnownLeader() const {
@@ -137,11 +139,12 @@ NodeId LeaderCaller::KnownLeader() const {
 
 void LeaderCaller::WakeAt(uint64_t id, Pending& call, Instant when) {
   wakes_.erase({call.wake_at, id});
-  call.wake_at = std::min(when, call.deadline);
+  call.wake_at = std::min(when, call.awaits_result ? call.deadline + kVerdictGrace : call.deadline);
   wakes_.emplace_hint(wakes_.end(), call.wake_at, id);
 }
 
 void LeaderCaller::LeaveWire(Pending& call) {
+  call.awaits_result = false;
   if (std::exchange(call.is_on_wire, false)) bytes_on_wire_ -= call.request.size();
 }
 
@@ -179,7 +182,8 @@ void LeaderCaller::Step() {
       continue;
     }
     if (late.ok()) late = DeadlineError();
-    Finish(id, late);
+    const absl::Status& last = call.last_refusal;
+    Finish(id, last.ok() ? late : WithOutcome(late, Outcome::kNotApplied, absl::StrCat("; last: ", last.message())));
   }
   if (unsent_.empty()) return;
   if (context_.stopping) return FailUnsent(local_.Refusal());
@@ -189,6 +193,8 @@ void LeaderCaller::Step() {
 void LeaderCaller::ServeHere(Instant now) {
   for (const uint64_t id : std::exchange(unsent_, {})) {
     Pending& call = calls_.at(id);
+    call.awaits_result = true;
+    WakeAt(id, call, Instant::Infinite());
     desk_.Serve({}, {id, ++call.attempts}, call.kind, call.request, call.deadline - now);
   }
 }
@@ -213,7 +219,7 @@ void LeaderCaller::SendToLeader(Instant now) {
     AppendLittleEndian(static_cast<uint8_t>(call.kind), &bytes);
     AppendLittleEndian(absl::ToInt64Nanoseconds(call.deadline - now), &bytes);
     PutSized(call.request, &bytes);
-    call.is_on_wire = true;
+    call.is_on_wire = call.awaits_result = true;
     bytes_on_wire_ += call.request.size();
     const absl::Duration patience =
         context_.options.timeouts.request + kPatiencePerCallByte * static_cast<int64_t>(bytes_on_wire_);
@@ -241,10 +247,14 @@ void LeaderCaller::OnResult(CallAttempt attempt, SideResult result) {
   if (attempt.number <= call.last_answered) return;  // a copy of an answer must not count twice
   call.last_answered = attempt.number;
   if (OutcomeOf(result.status()) == Outcome::kNotApplied) call.refusals += 1 + attempt.joined;
-  if (!IsCuredByNextLeader(ReasonOf(result.status()))) return Finish(attempt.call, std::move(result));
+  if (!MayPassForMember(call.kind, result.status())) return Finish(attempt.call, std::move(result));
   if (attempt.number < call.attempts || unsent_.contains(attempt.call)) return;
   LeaveWire(call);
-  WakeAt(attempt.call, call, context_.Now() + context_.options.timeouts.retry_backoff);
+  call.last_refusal = result.status();
+  const Instant now = context_.Now();
+  WakeAt(attempt.call, call,
+         ReasonOf(result.status()) == Reason::kOverloaded ? call.backoff.Next(now, call.deadline, call.timeout)
+                                                          : now + context_.options.timeouts.retry_backoff);
 }
 
 void LeaderCaller::Finish(uint64_t id, SideResult result) {

@@ -21,6 +21,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
+#include "quorum/call_rules.h"
 #include "quorum/calls.h"
 #include "quorum/side_link.h"
 
@@ -87,6 +88,11 @@ class LeaderCaller {
 
   // `done` runs later, and may call again. An error says kNotApplied only if that holds for every attempt.
   void Call(CallKind kind, std::string request, Instant deadline, Done done);
+  // Whether a proposal would only join a queue now. An event or NextDeadline ends that state.
+  [[nodiscard]] bool WouldWait() const;
+  void EndGathering() { next_message_at_ = Instant(); }
+  // When the calls that gather for one message leave; infinite if none would have to wait for that.
+  [[nodiscard]] Instant GatheringEnd() const { return bytes_on_wire_ > 0 ? next_message_at_ : Instant::Infinite(); }
   void Receive(const SideMessage& message);
   void OnResult(CallAttempt attempt, SideResult result);
   void PeerConnected(NodeId peer);
@@ -103,12 +109,16 @@ class LeaderCaller {
     std::string request;
     Instant deadline;
     Done done;
+    absl::Duration timeout;
     Instant wake_at = {};
     uint32_t attempts = 0;
     uint32_t refusals = 0;  // the attempts that certainly had no effect
     uint32_t last_answered = 0;
     int silences = 0;  // of the present leader
     bool is_on_wire = false;
+    bool awaits_result = false;  // of its latest attempt
+    RefusalBackoff backoff = {};
+    absl::Status last_refusal = {};
   };
 
   [[nodiscard]] NodeId KnownLeader() const;
@@ -137,9 +147,6 @@ class LeaderCaller {
   Instant next_message_at_;
   bool is_gathering_ = false;
 };
-
-// Returns `error` with another outcome.
-absl::Status WithOutcome(const absl::Status& error, Outcome outcome);
 
 }  // namespace quorate::quorum
 

@@ -1,11 +1,14 @@
 #include "quorum/session_table.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/little_endian.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/gathering.h"
 #include "raft/control_records.h"
 
 namespace quorate::quorum {
@@ -16,26 +19,43 @@ namespace {
 constexpr uint8_t kSessionTag = 0;
 constexpr uint8_t kAppliedTag = 1;
 
+constexpr size_t kResultOverheadBytes = 32;
+
+// In a gathering session, a result that is too large to be kept is replaced by one of exactly the limit. That marks it
+// in a way that snapshots and a database's note preserve.
+bool IsOversized(const std::string& result) {
+  return kResultOverheadBytes + result.size() > limits::kSessionResultBytesMax;
+}
+
+absl::Status ResultsWereDropped(Offset offset) {
+  return MakeError(Reason::kTooLarge, Outcome::kUnknown,
+                   absl::StrCat("the proposal was applied at offset ", offset.value(),
+                                ", but its results were too large to be kept"));
+}
+
 // Returns the size of the results. The function adds a fixed overhead for each result, so that even empty results count
 // towards the memory limit.
 size_t ResultBytesOf(const Proposed& response) {
-  constexpr size_t kStringBytes = 32;
   size_t bytes = 0;
-  for (const std::string& result : response.results) bytes += kStringBytes + result.size();
+  for (const std::string& result : response.results) bytes += kResultOverheadBytes + result.size();
   return bytes;
 }
 
-std::string EncodeApplied(uint64_t sequence, const Proposed& response) {
+// A gathering session's results can exceed a snapshot's record, and then go on in records with the same beginning.
+void EncodeApplied(uint64_t sequence, const Proposed& response, std::vector<std::string>* records) {
   std::string out;
   AppendLittleEndian(kAppliedTag, &out);
   AppendLittleEndian(sequence, &out);
   AppendLittleEndian(response.base_offset.value(), &out);
   AppendLittleEndian(response.epoch.value(), &out);
+  const size_t head_bytes = out.size();
   for (const std::string& result : response.results) {
+    if (out.size() > 2 * limits::kSessionResultBytesMax)
+      records->push_back(std::exchange(out, out.substr(0, head_bytes)));
     AppendLittleEndian(static_cast<uint32_t>(result.size()), &out);
     out += result;
   }
-  return out;
+  records->push_back(std::move(out));
 }
 
 }  // namespace
@@ -55,24 +75,40 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
                                   " has expired; open a new session. Earlier attempts may have been applied"));
   }
   Session& session = found->second;
-  by_last_use_.erase(std::exchange(session.last_used, offset));
-  by_last_use_.emplace(offset, &session);
+  auto use = by_last_use_.extract(std::exchange(session.last_used, offset));
+  use.key() = offset;
+  by_last_use_.insert(by_last_use_.end(), std::move(use));
   if (id.settled_below > session.settled_below) {
     session.settled_below = id.settled_below;
     ForgetBelow(&session, id.settled_below);
   }
-  if (id.sequence < session.settled_below) {
+  if (SequenceOf(id) < session.settled_below) {
     return MakeError(
         Reason::kRefused, Outcome::kUnknown,
         absl::StrCat("sequence ", id.sequence, " is skipped, because it is below its session's settled_below of ",
                      session.settled_below));
   }
+  if (InquiredRecord(id) != 0) return AnswerInquiry(session, id);
   const auto applied = session.applied.find(id.sequence);
   if (applied == session.applied.end()) return std::nullopt;
-  if (!applied->second.results.empty()) return applied->second;
-  return MakeError(Reason::kTooLarge, Outcome::kUnknown,
-                   absl::StrCat("the proposal was applied at offset ", applied->second.base_offset.value(),
-                                ", but its results were too large to be kept"));
+  const Proposed& response = applied->second;
+  if (Gathers(id.session) && response.base_offset == kNeverApplied)
+    return MakeError(Reason::kRefused, Outcome::kNotApplied, "the proposal's caller has withdrawn it");
+  if (response.results.empty() || std::ranges::any_of(response.results, IsOversized))
+    return ResultsWereDropped(response.base_offset);
+  return response;
+}
+
+absl::StatusOr<Proposed> SessionTable::AnswerInquiry(const Session& session, const ProposalId& id) {
+  const ProposalId inquired{id.session, SequenceOf(id)};
+  // M-110: the caller will give the writes new ids, so a copy that is still on its way must not apply.
+  if (!session.applied.contains(inquired.sequence)) Remember(inquired, {kNeverApplied});
+  const Proposed& response = session.applied.at(inquired.sequence);
+  if (response.base_offset == kNeverApplied) return Proposed{kNeverApplied, id.session.epoch, {std::string()}};
+  const size_t index = InquiredRecord(id) - 1;
+  const Offset offset = response.base_offset + static_cast<int64_t>(index);
+  if (index >= response.results.size() || IsOversized(response.results[index])) return ResultsWereDropped(offset);
+  return Proposed{offset, response.epoch, {response.results[index]}};
 }
 
 void SessionTable::Remember(const ProposalId& id, const Proposed& response) {
@@ -91,10 +127,15 @@ void SessionTable::KeepResults(const ProposalId& id, std::vector<std::string> re
   if (applied == session->second.applied.end()) return;
   Proposed& response = applied->second;
   response.results = std::move(results);
+  const bool is_limited_singly = Gathers(id.session) && response.results.size() > 1;
+  for (std::string& result : response.results) {
+    if (is_limited_singly && IsOversized(result)) std::string(limits::kSessionResultBytesMax, '\0').swap(result);
+  }
   const size_t bytes = ResultBytesOf(response);
   result_bytes_ += bytes;
-  with_results_.emplace(response.base_offset, &response);
-  if (bytes > limits::kSessionResultBytesMax) DropResults(&response);
+  with_results_.emplace_hint(with_results_.end(), response.base_offset, &response);
+  if (bytes > (is_limited_singly ? limits::kSessionResultsBytesMax : limits::kSessionResultBytesMax))
+    DropResults(&response);
   while (result_bytes_ > limits::kSessionResultsBytesMax) DropResults(with_results_.begin()->second);
 }
 
@@ -151,7 +192,7 @@ std::vector<std::string> SessionTable::Encode() const {
     AppendLittleEndian(offset.value(), &out);
     AppendLittleEndian(session.last_used.value(), &out);
     AppendLittleEndian(session.settled_below, &out);
-    for (const auto& [sequence, response] : session.applied) records.push_back(EncodeApplied(sequence, response));
+    for (const auto& [sequence, response] : session.applied) EncodeApplied(sequence, response, &records);
   }
   return records;
 }
@@ -181,6 +222,12 @@ absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count) {
       while (in.ok() && !in.AtEnd()) {
         response.results.emplace_back(in.TakeString<uint32_t>(limits::kSessionResultBytesMax));
       }
+      if (const auto begun = session->applied.find(sequence);
+          in.ok() && Gathers(session->id) && begun != session->applied.end() && !begun->second.results.empty()) {
+        result_bytes_ += ResultBytesOf(response);
+        std::ranges::move(response.results, std::back_inserter(begun->second.results));
+        continue;
+      }
       is_valid = in.ok() && !with_results_.contains(response.base_offset);
       if (is_valid) Keep(session, sequence, std::move(response));
     }
@@ -196,11 +243,11 @@ absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count) {
 
 using raft::SessionRecordType;
 
-std::string EncodeOpenSession(uint32_t sessions_max, Random* random) {
+std::string EncodeOpenSession(uint32_t sessions_max, Random* random, bool gathers) {
   std::string record = raft::SessionRecordPrefix(SessionRecordType::kOpenSession);
   AppendLittleEndian(sessions_max, &record);
-  constexpr uint64_t kBeyondOffsets = uint64_t{1} << 62;
-  if (random != nullptr) AppendLittleEndian(kBeyondOffsets | random->Next() >> 2, &record);
+  const int top_bit = gathers ? kGatheringBit : 62;  // beyond all offsets
+  if (random != nullptr) AppendLittleEndian(uint64_t{1} << top_bit | random->Next() >> (64 - top_bit), &record);
   return record;
 }
 
@@ -248,7 +295,10 @@ absl::StatusOr<std::vector<LoggedProposal>> DecodeSessionBatch(const Batch& batc
       id.settled_below = in.Take<uint64_t>();
       missing = in.Take<uint32_t>() - 1;
       is_valid = in.ok() && !id.opens_session() && missing < batch.end_offset() - offset;
-      if (is_valid) proposals.push_back({offset, id, {record.substr(kSessionPrefixBytes + kProposalIdBytes)}});
+      if (is_valid) {
+        proposals.push_back({offset, id, {record.substr(kSessionPrefixBytes + kProposalIdBytes)}});
+        proposals.back().records.reserve(size_t{1} + missing);
+      }
     }
     if (!is_valid) {
       return MakeError(Reason::kCorruption, Outcome::kUnknown,

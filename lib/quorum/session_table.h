@@ -65,6 +65,7 @@ class SessionTable {
     std::map<uint64_t, Proposed> applied = {};  // keyed by sequence number; DropResults may clear Proposed::results
   };
 
+  absl::StatusOr<Proposed> AnswerInquiry(const Session& session, const ProposalId& id);
   Session* Add(Session session);
   void Keep(Session* session, uint64_t sequence, Proposed response);
   void DropResults(Proposed* response);
@@ -109,7 +110,7 @@ struct LoggedProposal {
 
 // Returns the record that opens a session. The record holds the leader's `sessions_max`, so that all members use the
 // same limit and expire the same sessions. `random` draws the session's number, and is null below kRandomSessionsLevel.
-std::string EncodeOpenSession(uint32_t sessions_max, Random* random = nullptr);
+std::string EncodeOpenSession(uint32_t sessions_max, Random* random = nullptr, bool gathers = false);
 // Prefixes the records in place. A proposal without an id needs prefixes only if another proposal in its batch has an
 // id.
 void AddSessionPrefixes(const std::optional<ProposalId>& id, absl::Span<std::string> records);

@@ -19,6 +19,7 @@
 #include "requests/methods.h"
 #include "requests/request_table.h"
 #include "requests/requests.h"
+#include "requests/stamp.h"
 
 namespace quorate {
 namespace {
@@ -33,6 +34,8 @@ using requests::Row;
 using requests::TransferLeadershipRequest;
 
 constexpr absl::Duration kLeaderCheckInterval = absl::Milliseconds(50);
+// Members of an earlier release would refuse a request with a stamp.
+constexpr int16_t kAdminStampsLevel = 4;
 
 absl::Status Stopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this member is stopping"); }
 
@@ -53,16 +56,21 @@ class Core {
 
   void Serve(const Row& row, RpcRequest call, RpcReply reply) {
     if (absl::Status refusal = Authorize(call); !refusal.ok()) return std::move(reply)(refusal);
-    bool forwarded = false;
-    absl::StatusOr<AnyRequest> request = row.codec->Decode(call.payload, &forwarded);
-    if (!request.ok()) return std::move(reply)(request.status());
-    if (absl::Status bad = row.Check(request->get()); !bad.ok()) return std::move(reply)(bad);
     std::optional<QuorumDescription> now;
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       if (node_ != nullptr) now = node_->Describe();
     }
     if (!now.has_value()) return std::move(reply)(Stopped());
+    // A member repeats no change, so it abandons no attempts, and the checker needs no memory.
+    absl::string_view payload = call.payload;
+    const absl::Status addressed =
+        requests::StampChecker(now->cluster_id, now->self.id).Take(&payload, call.principal, now->epoch);
+    if (!addressed.ok()) return std::move(reply)(addressed);
+    bool forwarded = false;
+    absl::StatusOr<AnyRequest> request = row.codec->Decode(payload, &forwarded);
+    if (!request.ok()) return std::move(reply)(request.status());
+    if (absl::Status bad = row.Check(request->get()); !bad.ok()) return std::move(reply)(bad);
     if (now->role != ReplicaRole::kLeader) return PassOn(row, *now, forwarded, std::move(call), std::move(reply));
     if (row.tag == requests::TagOf<DescribeQuorumRequest>()) {
       return std::move(reply)(row.codec->EncodeResponse(&*now, request->get()));
@@ -144,6 +152,8 @@ class Core {
       return std::move(reply)(MakeError(detail, absl::StrCat("node ", now.self.id.value(), " doesn't lead; ", who)));
     }
     std::string payload = call.payload;
+    if (now.level >= kAdminStampsLevel)
+      payload.insert(0, requests::EncodeStamp({now.cluster_id, now.leader, now.epoch, now.self.id}));
     requests::MarkForwarded(&payload);
     std::unique_lock<std::mutex> lock(mutex_);
     if (rpc_ == nullptr) {

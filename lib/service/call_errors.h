@@ -6,6 +6,8 @@
 #ifndef QUORATE_SERVICE_CALL_ERRORS_H_
 #define QUORATE_SERVICE_CALL_ERRORS_H_
 
+#include <algorithm>
+#include <cstdint>
 #include <exception>
 #include <utility>
 
@@ -14,7 +16,10 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/log_sinks.h"
+#include "quorate/quorum_node.h"
 #include "quorate/status.h"
+#include "quorate/write_options.h"
+#include "quorum/call_rules.h"
 
 namespace quorate::service {
 
@@ -41,11 +46,24 @@ inline absl::Status CheckCall(size_t records, size_t bytes, absl::Duration timeo
   return absl::OkStatus();
 }
 
-inline absl::Status WithOutcome(const absl::Status& status, Outcome outcome, absl::string_view remark) {
-  StatusDetail detail = DetailOf(status).value_or(StatusDetail());
-  if (detail.outcome == outcome && remark.empty()) return status;  // a host's own error keeps its code
-  detail.outcome = outcome;
-  return MakeError(detail, absl::StrCat(status.message(), remark));
+inline absl::Status KeyWithoutTopic() {
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a key needs ProposalClientOptions::topic");
+}
+
+using quorum::WithOutcome;
+
+// On the wire, 0 means no timeout.
+inline uint32_t WireMillis(absl::Duration timeout) {
+  return static_cast<uint32_t>(std::clamp<int64_t>(absl::ToInt64Milliseconds(timeout), 1, UINT32_MAX));
+}
+
+// Adapts the callback of a Write, which may be null, to the result of a proposal with one record.
+inline auto WithOneResult(WriteDone done) {
+  return [done = std::move(done)](absl::StatusOr<Proposed> written) mutable {
+    if (!done) return;
+    if (!written.ok()) return std::move(done)(written.status());
+    std::move(done)(std::move(written->results.front()));
+  };
 }
 
 // Marks the error of an application's query as its answer. Without a detail, a client would take the error for a broken
@@ -71,12 +89,17 @@ absl::Status RunCaught(absl::string_view what, Function& function) {
   }
 }
 
+// A thread inside CallBack must not wait for a call, because it may be the one that delivers the result.
+inline thread_local int client_callback_depth = 0;
+
 // Gives an application its result. A client has no node to halt and no log, so an exception goes to standard error.
 template <typename Done, typename Result>
 void CallBack(Done& done, Result result) {
   const auto call = [&] { std::move(done)(std::move(result)); };
-  if (const absl::Status ran = RunCaught("a callback of ProposalClient", call); !ran.ok())
-    StderrLogSink()->Write(LogLevel::kError, "client", ran.message());
+  ++client_callback_depth;
+  const absl::Status ran = RunCaught("a callback of ProposalClient", call);
+  --client_callback_depth;
+  if (!ran.ok()) StderrLogSink()->Write(LogLevel::kError, "client", ran.message());
 }
 
 }  // namespace quorate::service

@@ -2,6 +2,7 @@
 
 #include "base/little_endian.h"
 #include "quorate/limits.h"
+#include "service/call_errors.h"
 #include "service/proposal_codec.h"
 
 namespace quorate::service {
@@ -45,6 +46,8 @@ std::string EncodeKeyRequest(const KeyRequest& request) {
   WireProposal body;
   body.proposal_id = request.proposal.id;
   body.frees_space = request.proposal.frees_space;
+  body.host_version = request.proposal.host_version;
+  body.timeout_ms = WireMillis(request.proposal.timeout);
   const std::vector<absl::string_view> records(request.proposal.records.begin(), request.proposal.records.end());
   PutKeyText(EncodePropose(body, records, /*no_forwarding=*/true), &out);
   return out;
@@ -70,6 +73,9 @@ absl::StatusOr<KeyRequest> DecodeKeyRequest(absl::string_view bytes) {
   for (const absl::string_view record : body.records) request.proposal.records.emplace_back(record);
   request.proposal.id = body.proposals.front().proposal_id;
   request.proposal.frees_space = body.proposals.front().frees_space;
+  request.proposal.host_version = body.proposals.front().host_version;
+  const uint32_t timeout_ms = body.proposals.front().timeout_ms;
+  request.proposal.timeout = timeout_ms == 0 ? absl::InfiniteDuration() : absl::Milliseconds(timeout_ms);
   return request;
 }
 

@@ -1,5 +1,7 @@
 // All calls of a partition go to one target. A change of the target begins a new *turn*, in which every open call is
 // sent again. A failure from an earlier turn changes nothing, so a thousand refusals at once redirect only once.
+//
+// A write that has found its partition goes into that partition's WriteSession, whose proposals are then the calls.
 #include "service/key_router.h"
 
 #include <algorithm>
@@ -12,11 +14,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/final_error.h"
 #include "base/mutex.h"
 #include "base/retry.h"
 #include "base/send_scope.h"
 #include "base/threads.h"
 #include "quorate/record.h"
+#include "quorum/write_session.h"
 #include "service/call_errors.h"
 #include "service/proposal_codec.h"
 #include "service/server_watch.h"
@@ -34,8 +38,8 @@ constexpr absl::Duration kLongTrouble = absl::Seconds(2);
 constexpr absl::Duration kFirstRoutesInterval = absl::Milliseconds(50);
 constexpr absl::Duration kRoutesInterval = absl::Milliseconds(500);
 constexpr absl::Duration kLookupTimeout = absl::Seconds(5);
-// A full queue won't have drained after the shortest pause, and each repetition adds to the load.
-constexpr absl::Duration kOverloadPause = absl::Milliseconds(20);
+// An RPC outlasts its call, so that the leader's verdict at the deadline can arrive.
+constexpr absl::Duration kKeyRpcGrace = absl::Milliseconds(40);
 
 thread_local bool works_for_router = false;
 
@@ -66,18 +70,23 @@ class RouterInbox {
   Executor* executor_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Whether the error says that the server is the wrong one, or not yet the right one. A group refuses its first session
-// with kUnsupportedVersion until it knows its members' releases.
-bool MayServeElsewhere(const absl::Status& error) {
-  return ReasonOf(error) == Reason::kWrongCluster || ReasonOf(error) == Reason::kUnsupportedVersion ||
-         MayTryAgain(error, /*repeatable=*/true,
-                     {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kConnection});
+// A server may be the wrong one, or no ClusterMember at all. An RPC's timeout is capped, so it can pass before the
+// call's.
+bool MayPassByKey(const absl::Status& error) {
+  const Reason reason = ReasonOf(error);
+  return reason == Reason::kWrongCluster || reason == Reason::kUnsupportedVersion ||
+         reason == Reason::kDeadlineExceeded || quorum::MayPass(error, /*repeatable=*/true);
 }
 
-// An RPC's timeout is capped, so it can pass before the call's.
-bool MayServeLater(const absl::Status& error) {
-  return MayTryAgain(error, /*repeatable=*/true,
-                     {RetryCondition::kQueueSpace, RetryCondition::kPendingOperation, RetryCondition::kLongerTimeout});
+absl::Status TopicWasReplaced() {
+  return MakeKafkaError(kafka_errors::kUnknownTopicOrPartition,
+                        "the topic was deleted and created again during the call");
+}
+
+absl::Status NoResultInTime(absl::string_view what, absl::Duration timeout, const absl::Status& last) {
+  return MakeError(
+      {.reason = Reason::kDeadlineExceeded, .kafka_error = KafkaErrorOf(last)},
+      absl::StrCat(what, " within ", absl::FormatDuration(timeout), last.ok() ? "" : "; last: ", last.message()));
 }
 
 class KeyRouterImpl final : public KeyRouter {
@@ -96,6 +105,7 @@ class KeyRouterImpl final : public KeyRouter {
 
  private:
   using Response = absl::StatusOr<std::string>;
+  using KeyDone = decltype(KeyCall::done);
   struct Topic;
 
   struct Partition {
@@ -104,10 +114,9 @@ class KeyRouterImpl final : public KeyRouter {
     bool is_gone = false;  // the name belongs to another topic now
     std::set<uint64_t> calls;
 
-    std::optional<SessionId> session;
-    bool is_opening = false;
-    uint64_t next_sequence = 0;
-    std::set<uint64_t> unsettled;  // the sequences of the open writes, in whichever session
+    quorum::WriteSession session{quorum::WriteSession::Caller::kRemote};
+    bool is_writing = false;  // it is in `writing_`
+    bool is_due = false;      // it is in `due_`
 
     LeaderHint target;  // the epoch is 0 for a guess
     uint64_t turn = 1;
@@ -117,6 +126,10 @@ class KeyRouterImpl final : public KeyRouter {
     std::optional<Instant> silent_since;
     Instant poll_at;
     absl::Status last_error;
+
+    [[nodiscard]] absl::Status Late(absl::Duration timeout) const {
+      return NoResultInTime(absl::StrCat(topic->name, "-", index, " gave no result"), timeout, last_error);
+    }
   };
   using PartitionPtr = std::shared_ptr<Partition>;
 
@@ -131,30 +144,50 @@ class KeyRouterImpl final : public KeyRouter {
     absl::Status last_error;
   };
 
+  struct RunningQuery {
+    LeaderHint server = {};
+    Instant ask_at = {};                     // for a sign of life
+    Instant leave_at = Instant::Infinite();  // unless one comes
+  };
+
+  struct Arrival {
+    KeyCall given = {};
+    size_t bytes = 0;
+    Instant deadline = {};
+  };
+
   struct Open {
     KeyCall given = {};
     size_t bytes = 0;
     Instant deadline = {};
-    PartitionPtr partition = {};  // null while the topic has no routes
-    std::optional<ProposalId> id = {};
-    uint64_t turn = 0;  // of the attempt that is under way; 0 between attempts
+    PartitionPtr partition = {};                           // null while the topic has no routes
+    std::optional<quorum::SessionProposal> proposal = {};  // if it is set, `given` has only the timeout
+    uint64_t turn = 0;                                     // of the attempt that is under way; 0 between attempts
     int attempts = 0;
     int doubts = 0;  // the attempts that may take effect
+    quorum::RefusalBackoff backoff = {};
+    std::optional<Instant> repeat_at = {};  // after a refusal by an overloaded leader
+    RunningQuery query = {};
 
-    [[nodiscard]] bool opens_session() const { return given.records.empty(); }
     [[nodiscard]] bool may_have_applied() const { return doubts > 0 && !given.is_query; }
   };
 
   [[nodiscard]] Instant Now() const { return parts_.clock->Now(); }
   absl::Status Admit(KeyCall* call);
+  void RouteSoon() QUORATE_REQUIRES(mutex_);
   void RouteArrivals();
   uint64_t Enlist(Open call);
-  void Route(uint64_t number);
+  Open Delist(uint64_t number);
+  void SweepLater();
+  void Route(Arrival&& call);
+  void Reroute(uint64_t number);
+  void MarkDue(const PartitionPtr& partition);
+  void SendWrites();
+  void CompleteWrites(Partition& partition);
+  void Complete(KeyDone& done, size_t bytes, absl::StatusOr<Proposed> result);
   void Send(uint64_t number);
   void SendAll(const Partition& partition);
-  bool GiveId(Open* call);
-  void OnOpened(const PartitionPtr& partition, const absl::StatusOr<Proposed>& opened);
-  void LeaveDeletedTopic(uint64_t number);
+  void WatchQuery(uint64_t number, Instant now);
   void OnResponse(uint64_t number, int attempt, const Response& response);
   void OnFailure(uint64_t number, const absl::Status& error);
   void Finish(uint64_t number, absl::StatusOr<Proposed> result);
@@ -184,15 +217,19 @@ class KeyRouterImpl final : public KeyRouter {
 
   Mutex closing_;  // held by Close
   Mutex mutex_;
-  bool is_closed_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::atomic<bool> is_closed_ = false;  // changes with mutex_ held
   size_t admitted_ QUORATE_GUARDED_BY(mutex_) = 0;
   size_t admitted_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
-  std::vector<Open> arrivals_ QUORATE_GUARDED_BY(mutex_);
+  bool is_routing_due_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::vector<Arrival> arrivals_ QUORATE_GUARDED_BY(mutex_);
 
   // Only the executor uses the rest.
   std::map<std::string, Topic> topics_;
   std::map<uint64_t, Open> open_;
   std::map<NodeId, Instant> heard_at_;
+  std::vector<PartitionPtr> writing_;  // their sessions may have writes
+  std::vector<PartitionPtr> due_;      // their sessions may have proposals to send
+  bool sends_later_ = false;
   uint64_t last_number_ = 0;
   bool is_sweeping_ = false;
 };
@@ -215,7 +252,7 @@ absl::Status KeyRouterImpl::Admit(KeyCall* call) {
   bytes += call->key.size();
   const Instant deadline = Now() + call->timeout;
   const MutexLock lock(mutex_);
-  if (is_closed_) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the client was closed");
+  if (is_closed_) return FinalHere(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the client was closed"));
   if (admitted_ >= parts_.window || admitted_bytes_ + bytes > parts_.window_bytes) {
     is_crowded_ = true;
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
@@ -224,37 +261,55 @@ absl::Status KeyRouterImpl::Admit(KeyCall* call) {
   }
   ++admitted_;
   admitted_bytes_ += bytes;
-  if (arrivals_.empty()) inbox_->Post([this] { RouteArrivals(); });
+  RouteSoon();
   arrivals_.push_back({std::move(*call), bytes, deadline});
   return absl::OkStatus();
 }
 
+void KeyRouterImpl::RouteSoon() {
+  if (!std::exchange(is_routing_due_, true)) inbox_->Post([this] { RouteArrivals(); });
+}
+
 // Calls that arrive together share one write to the host's log, and one bundle to each other host.
 void KeyRouterImpl::RouteArrivals() {
-  std::vector<Open> calls;
+  std::vector<Arrival> calls;
   {
     const MutexLock lock(mutex_);
     calls.swap(arrivals_);
+    is_routing_due_ = false;
   }
   const SendScope together;
-  for (Open& call : calls) Route(Enlist(std::move(call)));
+  for (Arrival& call : calls) Route(std::move(call));
+  SendWrites();
 }
 
 uint64_t KeyRouterImpl::Enlist(Open call) {
-  open_.emplace_hint(open_.end(), ++last_number_, std::move(call));
-  if (!std::exchange(is_sweeping_, true)) inbox_->Post([this] { Sweep(); }, Now() + kKeySweep);
+  std::set<uint64_t>& numbers = call.partition == nullptr ? topics_[call.given.topic].unrouted : call.partition->calls;
+  numbers.insert(numbers.end(), ++last_number_);
+  open_.emplace_hint(open_.end(), last_number_, std::move(call));
+  SweepLater();
   return last_number_;
 }
 
-void KeyRouterImpl::Route(uint64_t number) {
-  Open& call = open_.at(number);
-  Topic& topic = topics_[call.given.topic];
+KeyRouterImpl::Open KeyRouterImpl::Delist(uint64_t number) {
+  Open call = std::move(open_.extract(number).mapped());
+  (call.partition == nullptr ? topics_[call.given.topic].unrouted : call.partition->calls).erase(number);
+  return call;
+}
+
+void KeyRouterImpl::SweepLater() {
+  if (!std::exchange(is_sweeping_, true)) inbox_->Post([this] { Sweep(); }, Now() + kKeySweep);
+}
+
+void KeyRouterImpl::Route(Arrival&& call) {
+  KeyCall& given = call.given;
+  Topic& topic = topics_[given.topic];
   if (!topic.routes.has_value()) {
-    topic.name = call.given.topic;
-    topic.unrouted.insert(number);
+    topic.name = given.topic;
+    Enlist({std::move(given), call.bytes, call.deadline});
     return LookUp(&topic);
   }
-  const int32_t index = PartitionOfKey(call.given.key, static_cast<int32_t>(topic.routes->replicas.size()));
+  const int32_t index = PartitionOfKey(given.key, static_cast<int32_t>(topic.routes->replicas.size()));
   PartitionPtr& partition = topic.partitions[index];
   if (partition == nullptr) {
     partition = std::make_shared<Partition>();
@@ -262,23 +317,104 @@ void KeyRouterImpl::Route(uint64_t number) {
     partition->index = index;
     partition->target = Guess(partition.get(), absl::ZeroDuration());
   }
-  call.partition = partition;
-  partition->calls.insert(partition->calls.end(), number);
-  Send(number);
+  if (given.is_query) return Send(Enlist({std::move(given), call.bytes, call.deadline, partition}));
+  partition->session.Add({.records = std::move(given.records),
+                          .bytes = call.bytes,
+                          .terms = {given.host_version, given.frees_space},
+                          .timeout = given.timeout,
+                          .deadline = call.deadline,
+                          .done = std::move(given.done),
+                          .key = std::move(given.key)});
+  if (!std::exchange(partition->is_writing, true)) writing_.push_back(partition);
+  SweepLater();
+  MarkDue(partition);
+}
+
+void KeyRouterImpl::Reroute(uint64_t number) {
+  Open call = Delist(number);
+  Route({std::move(call.given), call.bytes, call.deadline});
+}
+
+void KeyRouterImpl::MarkDue(const PartitionPtr& partition) {
+  if (!std::exchange(partition->is_due, true)) due_.push_back(partition);
+}
+
+void KeyRouterImpl::SendWrites() {
+  const Instant now = Now();
+  Instant next = Instant::Infinite();
+  for (const PartitionPtr& partition : std::exchange(due_, {})) {
+    quorum::WriteSession& session = partition->session;
+    const Instant busy_until = session.BusyUntil();
+    while (std::optional<quorum::SessionProposal> proposal = session.Next(now, now < busy_until)) {
+      const Instant deadline = proposal->deadline;
+      KeyCall given{.timeout = proposal->timeout};
+      Send(Enlist(
+          {.given = std::move(given), .deadline = deadline, .partition = partition, .proposal = std::move(proposal)}));
+    }
+    partition->is_due = false;
+    if (!session.IsGathering()) continue;
+    MarkDue(partition);
+    next = std::min(next, busy_until);
+  }
+  if (next.is_infinite() || std::exchange(sends_later_, true)) return;
+  const auto send = [this] {
+    sends_later_ = false;
+    RouteArrivals();
+  };
+  inbox_->Post(send, next);
+}
+
+void KeyRouterImpl::CompleteWrites(Partition& partition) {
+  if (partition.is_gone) partition.session.FailUncarried(TopicWasReplaced());
+  for (auto& [write, result] : partition.session.TakeEnded()) {
+    // M-221: the successor of a deleted topic gets no write that the deleted one may have applied.
+    if (partition.is_gone && !is_closed_ && result.status() == TopicWasReplaced()) {
+      Route({{.topic = partition.topic->name,
+              .key = std::move(write.key),
+              .records = std::move(write.records),
+              .timeout = write.timeout,
+              .frees_space = write.terms.frees_space,
+              .host_version = write.terms.host_version,
+              .done = std::move(write.done)},
+             write.bytes,
+             write.deadline});
+    } else {
+      Complete(write.done, write.bytes, std::move(result));
+    }
+  }
+}
+
+void KeyRouterImpl::Complete(KeyDone& done, size_t bytes, absl::StatusOr<Proposed> result) {
+  {
+    const MutexLock lock(mutex_);
+    --admitted_;
+    admitted_bytes_ -= bytes;
+  }
+  if (!result.ok() && is_closed_) result = FinalHere(result.status());
+  CallBack(done, std::move(result));
 }
 
 void KeyRouterImpl::Send(uint64_t number) {
   Open& call = open_.at(number);
   Partition& partition = *call.partition;
+  const bool is_query = call.given.is_query;
   if (call.turn == partition.turn) return;
-  if (partition.is_gone) return LeaveDeletedTopic(number);
+  if (partition.is_gone) return is_query ? Reroute(number) : Finish(number, TopicWasReplaced());
+  if (is_query && call.turn != 0) return;  // WatchQuery decides
   const Instant now = Now();
-  if (partition.is_paused || now >= call.deadline || (!call.given.is_query && !GiveId(&call))) return;
+  if (partition.is_paused || now >= call.deadline || now < call.repeat_at.value_or(now)) return;
 
-  KeyRequest request = RequestTo(partition, call.given.is_query ? KeyRequest::Kind::kQuery : KeyRequest::Kind::kWrite);
-  request.proposal.records = call.given.records;
-  request.proposal.frees_space = call.given.frees_space;
-  request.proposal.id = call.id.value_or(ProposalId());
+  KeyRequest request = RequestTo(partition, is_query ? KeyRequest::Kind::kQuery : KeyRequest::Kind::kWrite);
+  if (is_query) {
+    request.proposal.records = call.given.records;
+    call.query = {.server = partition.target, .ask_at = now};
+  } else {
+    request.proposal.records = std::vector<std::string>(call.proposal->records.begin(), call.proposal->records.end());
+    request.proposal.frees_space = call.proposal->terms.frees_space;
+    request.proposal.host_version = call.proposal->terms.host_version;
+    request.proposal.id = call.proposal->id;
+  }
+  call.repeat_at.reset();
   call.turn = partition.turn;
   ++call.doubts;
   ++sent_;
@@ -295,51 +431,26 @@ void KeyRouterImpl::SendAll(const Partition& partition) {
   }
 }
 
-// Returns false while the write waits for a session. A repeated opening leaves an unused session, which expires.
-bool KeyRouterImpl::GiveId(Open* call) {
-  Partition& partition = *call->partition;
-  if (!call->id.has_value() && partition.session.has_value()) {
-    call->id = ProposalId{*partition.session, partition.next_sequence++};
-    partition.unsettled.insert(partition.unsettled.end(), call->id->sequence);
-  }
-  if (call->id.has_value()) {
-    if (!call->opens_session()) call->id->settled_below = *partition.unsettled.begin();
-    return true;
-  }
-  if (std::exchange(partition.is_opening, true)) return false;
-  // The opening outlasts a short call, so that the next call finds a session even on a long link.
-  Open opening{.deadline = Now() + kLookupTimeout, .partition = call->partition, .id = ProposalId()};
-  opening.deadline = std::max(opening.deadline, call->deadline);
-  const uint64_t number = Enlist(std::move(opening));
-  partition.calls.insert(number);
-  Send(number);
-  return false;
-}
-
-void KeyRouterImpl::OnOpened(const PartitionPtr& partition, const absl::StatusOr<Proposed>& opened) {
-  partition->is_opening = false;
-  if (opened.ok()) partition->session = SessionId{opened->epoch, opened->base_offset};
-  if (opened.ok() || partition->is_gone || ReasonOf(opened.status()) == Reason::kDeadlineExceeded) {
-    return SendAll(*partition);
-  }
-  const std::set<uint64_t> numbers = partition->calls;
-  for (const uint64_t number : numbers) {
-    const Open& call = open_.at(number);
-    if (!call.given.is_query && !call.id.has_value()) Finish(number, opened.status());
-  }
-}
-
-// M-221: the successor of a deleted topic gets no write that the deleted one may have applied.
-void KeyRouterImpl::LeaveDeletedTopic(uint64_t number) {
+// A query may be why its replica has handed over, and would hold up the successor too. So it stays behind for as long
+// as that replica answers and knows the present leader.
+void KeyRouterImpl::WatchQuery(uint64_t number, Instant now) {
   Open& call = open_.at(number);
-  if (call.opens_session() || call.may_have_applied()) {
-    return Finish(number, MakeKafkaError(kafka_errors::kUnknownTopicOrPartition,
-                                         "the topic was deleted and created again during the call"));
+  if (now >= call.query.leave_at || call.partition->is_gone) {
+    call.turn = 0;
+    return Send(number);
   }
-  call.partition->calls.erase(number);
-  call.id.reset();
-  call.turn = 0;
-  Route(number);
+  if (now < call.query.ask_at) return;
+  call.query.ask_at = now + kSilenceBeforePoll;
+  if (call.query.leave_at.is_infinite()) call.query.leave_at = now + kLifeSignPatience;
+  Ask(call.query.server, RequestTo(*call.partition, KeyRequest::Kind::kLeader), kLookupTimeout,
+      [this, number, attempt = call.attempts](const Response& response) {
+        const auto found = open_.find(number);
+        if (found == open_.end() || found->second.attempts != attempt || !response.ok()) return;
+        const LeaderHint leader = DecodeLeader(*response).value_or(LeaderHint());
+        if (leader.id == kNoNode || leader.epoch < found->second.partition->target.epoch) return;
+        found->second.query.ask_at = Now() + kLifeSignInterval;
+        found->second.query.leave_at = Now() + kReplacedLeaderGrace;
+      });
 }
 
 void KeyRouterImpl::OnResponse(uint64_t number, int attempt, const Response& response) {
@@ -348,7 +459,7 @@ void KeyRouterImpl::OnResponse(uint64_t number, int attempt, const Response& res
   Open& call = found->second;
   Partition& partition = *call.partition;
   absl::StatusOr<Proposed> result = response.ok() ? DecodeProposed(*response) : response.status();
-  if (result.ok() && !call.opens_session() && result->results.size() != call.given.records.size()) {
+  if (result.ok() && call.given.is_query && result->results.size() != 1) {
     result = MakeError(Reason::kCorruption, Outcome::kUnknown, "the server sent the wrong number of results");
   }
   if (!response.ok() && OutcomeOf(response.status()) == Outcome::kNotApplied) --call.doubts;
@@ -364,22 +475,20 @@ void KeyRouterImpl::OnResponse(uint64_t number, int attempt, const Response& res
   }
   // An earlier attempt's success counts too, because the session keeps the later attempts from applying.
   if (result.ok()) return Finish(number, std::move(result));
-  if (is_latest) OnFailure(number, result.status());
+  if (is_latest) return OnFailure(number, result.status());
+  if (!call.given.is_query || attempt != call.attempts) return;
+  if (!quorum::MayPass(result.status(), /*repeatable=*/true)) return Finish(number, std::move(result));
+  call.turn = 0;
+  Send(number);
 }
 
 void KeyRouterImpl::OnFailure(uint64_t number, const absl::Status& error) {
   Open& call = open_.at(number);
   const PartitionPtr partition = call.partition;
   call.turn = 0;
-  if (ReasonOf(error) == Reason::kSessionExpired && call.id.has_value() && !call.opens_session()) {
-    if (call.id->session == partition->session) partition->session.reset();
-    // M-220: under a new id, a write that may have been applied could be applied twice.
-    if (call.may_have_applied()) return Finish(number, error);
-    partition->unsettled.erase(call.id->sequence);
-    call.id.reset();
-    return Send(number);
-  }
-  if (!MayServeElsewhere(error) && !MayServeLater(error)) return Finish(number, error);
+  const bool is_too_new = ReasonOf(error) == Reason::kUnsupportedVersion && call.proposal.has_value() &&
+                          call.proposal->terms.host_version > 0;
+  if (is_too_new || !MayPassByKey(error)) return Finish(number, error);
   if (partition->is_gone) return Send(number);
   // The last attempt of a call often just runs out of time, and the refusal before it says more.
   const bool is_late = ReasonOf(error) == Reason::kDeadlineExceeded;
@@ -390,56 +499,64 @@ void KeyRouterImpl::OnFailure(uint64_t number, const absl::Status& error) {
   if (is_first) partition->failing_since = Now();
   const absl::Duration trouble = Now() - *partition->failing_since;
   const absl::Duration pause = std::clamp(trouble / kTroublePerPause, kKeyPauseMin, kKeyPauseMax);
-  if (MayServeLater(error)) return Pause(partition, std::max(pause, kOverloadPause));
+  if (ReasonOf(error) == Reason::kOverloaded) {
+    call.repeat_at = call.backoff.Next(Now(), call.deadline, call.given.timeout);
+    return;
+  }
+  if (is_late || RetryConditionOf(error) == RetryCondition::kPendingOperation) return Pause(partition, pause);
   const std::optional<LeaderHint> hint = Located(*partition, LeaderHintFrom(error));
   // Only a newer epoch is followed at once, so two replicas that name each other can't keep the router busy.
   const bool is_news = hint.has_value() && hint->epoch > partition->target.epoch;
   Redirect(partition.get(), hint.has_value() ? *hint : Guess(partition.get(), trouble));
-  if (!hint.has_value()) LookUp(partition->topic);
+  // A hint that is no news may come from another instance, which has taken over the leader's address.
+  if (!is_news) LookUp(partition->topic);
   is_first || is_news ? SendAll(*partition) : Pause(partition, pause);
 }
 
 void KeyRouterImpl::Finish(uint64_t number, absl::StatusOr<Proposed> result) {
-  Open call = std::move(open_.extract(number).mapped());
-  if (call.partition == nullptr) {
-    topics_[call.given.topic].unrouted.erase(number);
-  } else {
-    call.partition->calls.erase(number);
-    if (call.id.has_value() && !call.opens_session()) call.partition->unsettled.erase(call.id->sequence);
-  }
-  if (call.opens_session()) return OnOpened(call.partition, result);
+  Open call = Delist(number);
+  // M-220: the session gives the writes new ids only if this says kNotApplied.
   const Outcome outcome = call.may_have_applied() ? Outcome::kUnknown : Outcome::kNotApplied;
-  if (!result.ok()) result = WithOutcome(result.status(), outcome, "");
-  {
-    const MutexLock lock(mutex_);
-    --admitted_;
-    admitted_bytes_ -= call.bytes;
-  }
-  CallBack(call.given.done, std::move(result));
+  if (!result.ok()) result = WithOutcome(result.status(), outcome);
+  if (!call.proposal.has_value()) return Complete(call.given.done, call.bytes, std::move(result));
+  if (ReasonOf(result.status()) == Reason::kSessionExpired && outcome == Outcome::kNotApplied) ++retries_;
+  call.partition->session.OnResult(Now(), call.proposal->ticket, std::move(result));
+  CompleteWrites(*call.partition);
+  if (call.partition->session.IsGathering()) MarkDue(call.partition);
+  const MutexLock lock(mutex_);
+  if (!due_.empty()) RouteSoon();
 }
 
 void KeyRouterImpl::Expire(uint64_t number) {
   const Open& call = open_.at(number);
-  const Partition* const partition = call.partition.get();
-  const absl::Status& last = partition == nullptr ? topics_[call.given.topic].last_error : partition->last_error;
-  std::string text = partition == nullptr ? absl::StrCat("the topic ", call.given.topic, " wasn't found")
-                                          : absl::StrCat(call.given.topic, "-", partition->index, " gave no result");
-  absl::StrAppend(&text, " within ", absl::FormatDuration(call.given.timeout),
-                  last.ok() ? "" : "; last: ", last.message());
-  Finish(number, MakeError({.reason = Reason::kDeadlineExceeded, .kafka_error = KafkaErrorOf(last)}, text));
+  if (call.partition != nullptr) return Finish(number, call.partition->Late(call.given.timeout));
+  Finish(number, NoResultInTime(absl::StrCat("the topic ", call.given.topic, " wasn't found"), call.given.timeout,
+                                topics_[call.given.topic].last_error));
 }
 
 void KeyRouterImpl::Sweep() {
   const Instant now = Now();
-  std::vector<uint64_t> late;
-  for (const auto& [number, call] : open_) {
-    // A response that is on its way may still prove that the write wasn't applied.
-    if (call.deadline <= now && (call.turn == 0 || call.deadline + kKeySweep <= now)) late.push_back(number);
+  // A step ends no other call than its own.
+  for (auto next = open_.begin(); next != open_.end();) {
+    const uint64_t number = next->first;
+    const Open& call = next++->second;
     if (call.partition != nullptr && *call.partition->calls.begin() == number) PollIfSilent(call.partition, now);
+    if (call.deadline <= now) {
+      if (call.turn == 0 || call.deadline + quorum::kVerdictGrace <= now) Expire(number);
+    } else if (call.repeat_at.has_value() && *call.repeat_at <= now) {
+      Send(number);
+    } else if (call.given.is_query && call.turn != 0 && call.turn != call.partition->turn) {
+      WatchQuery(number, now);
+    }
   }
-  for (const uint64_t number : late) {
-    if (open_.contains(number)) Expire(number);
+  for (const PartitionPtr& partition : std::exchange(writing_, {})) {
+    partition->session.Expire(now, [&](absl::Duration timeout) { return partition->Late(timeout); });
+    CompleteWrites(*partition);
+    if (partition->session.IsGathering()) MarkDue(partition);
+    partition->is_writing = !partition->session.empty();
+    if (partition->is_writing) writing_.push_back(partition);
   }
+  SendWrites();
   if (is_crowded_.exchange(false)) ShedStuckCalls(now);
   for (auto& [name, topic] : topics_) {
     if (!topic.unrouted.empty()) LookUp(&topic);
@@ -447,8 +564,8 @@ void KeyRouterImpl::Sweep() {
   std::erase_if(topics_, [now](const auto& entry) {
     return !entry.second.routes.has_value() && *entry.second.asked_at + kLookupTimeout < now;
   });
-  is_sweeping_ = !open_.empty();
-  if (is_sweeping_) inbox_->Post([this] { Sweep(); }, now + kKeySweep);
+  is_sweeping_ = false;
+  if (!open_.empty() || !writing_.empty()) SweepLater();
 }
 
 // The calls to one partition without a majority would fill the window, and so lock all other partitions out.
@@ -456,12 +573,16 @@ void KeyRouterImpl::ShedStuckCalls(Instant now) {
   const auto is_long = [now](std::optional<Instant> since) { return now - since.value_or(now) >= kLongTrouble; };
   std::vector<uint64_t> stuck;
   for (const auto& [number, call] : open_) {
-    if (call.opens_session() || call.partition == nullptr) continue;
-    const bool is_silent = is_long(call.partition->silent_since);
+    if (call.partition == nullptr) continue;
+    // An overloaded host is silent about a partition for seconds, but not about all of them.
+    const auto heard = heard_at_.find(call.partition->target.id);
+    const bool is_silent =
+        is_long(call.partition->silent_since) && (heard == heard_at_.end() || is_long(heard->second));
     if (!is_silent && !is_long(call.partition->failing_since)) continue;
     is_crowded_ = true;
     // A refusal that is on its way gives the write a known outcome.
-    if (is_silent || !call.may_have_applied()) stuck.push_back(number);
+    const bool is_opening = call.proposal.has_value() && call.proposal->id.opens_session();
+    if (is_silent || is_opening || !call.may_have_applied()) stuck.push_back(number);
   }
   for (; !stuck.empty() && !IsHalfFree(); stuck.pop_back()) {
     const Partition& partition = *open_.at(stuck.back()).partition;
@@ -485,9 +606,12 @@ void KeyRouterImpl::Close() {
   inbox_->Close();
   executor_.reset();
   parts_.rpc.reset();
-  std::erase_if(open_, [](const auto& entry) { return entry.second.opens_session(); });
   const absl::Status why = MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the caller stopped before the result");
   while (!open_.empty()) Finish(open_.begin()->first, why);
+  for (const PartitionPtr& partition : std::exchange(writing_, {})) {
+    partition->session.FailUncarried(why);
+    CompleteWrites(*partition);
+  }
 }
 
 // ---- Whom to ask ----
@@ -513,7 +637,7 @@ void KeyRouterImpl::Ask(const LeaderHint& server, KeyRequest request, absl::Dura
   if (request.from_instance && server.id == parts_.self) return parts_.serve_here(std::move(request), std::move(reply));
   Endpoint to = server.endpoint;
   if (server.id != kNoNode) to.listener = parts_.listener;
-  parts_.rpc->Call(to, kKeyMethod, EncodeKeyRequest(request), timeout, std::move(reply));
+  parts_.rpc->Call(to, kKeyMethod, EncodeKeyRequest(request), timeout + kKeyRpcGrace, std::move(reply));
 }
 
 // Gives the hint the address from the routes, which follow a restart sooner than a group's voter set does.
@@ -602,7 +726,7 @@ void KeyRouterImpl::OnRoutes(Topic* topic, absl::StatusOr<KeyRoutes> routes) {
   if (!routes.ok()) {
     // What a living server has said explains more than a dead one.
     if (topic->last_error.ok() || !WasNotReached(routes.status())) topic->last_error = routes.status();
-    if (MayServeElsewhere(routes.status()) || MayServeLater(routes.status())) return;
+    if (MayPassByKey(routes.status())) return;
     for (const uint64_t number : std::exchange(topic->unrouted, {})) Finish(number, routes.status());
     return;
   }
@@ -620,9 +744,17 @@ void KeyRouterImpl::OnRoutes(Topic* topic, absl::StatusOr<KeyRoutes> routes) {
   topic->routes = *std::move(routes);
   for (const auto& [index, partition] : gone) {
     partition->is_gone = true;
+    CompleteWrites(*partition);
     SendAll(*partition);
   }
-  for (const uint64_t number : std::exchange(topic->unrouted, {})) Route(number);
+  for (const auto& [index, partition] : topic->partitions) {
+    const std::optional<LeaderHint> moved = Located(*partition, partition->target);
+    if (!moved.has_value() || moved->endpoint == partition->target.endpoint) continue;
+    Redirect(partition.get(), *moved);
+    SendAll(*partition);
+  }
+  for (const uint64_t number : std::exchange(topic->unrouted, {})) Reroute(number);
+  SendWrites();
 }
 
 }  // namespace

@@ -30,6 +30,7 @@ struct KeyCall {
   std::vector<std::string> records = {};  // of a query: the question
   absl::Duration timeout = {};
   bool frees_space = false;
+  int32_t host_version = 0;
   // A success has one result for each record.
   absl::AnyInvocable<void(absl::StatusOr<Proposed>)&&> done = {};
 };

@@ -3,20 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "quorate/transport_adapters.h"
 #include "service/proposal_codec.h"
 #include "service/proposal_link.h"
 
 namespace quorate::service {
 
 LeaderPoll::LeaderPoll(Clock* clock, absl::string_view group, absl::Duration connect_timeout,
-                       const std::optional<TlsOptions>& tls)
-    : clock_(clock), method_(MethodOf(group, "Leader")), timeout_(connect_timeout + kReplacedLeaderGrace) {
-  GrpcRpcClientOptions options;
-  options.connect_timeout = connect_timeout;
-  options.tls = tls;
-  rpc_ = NewGrpcRpcClient(std::move(options));
-}
+                       std::unique_ptr<RpcClient> rpc)
+    : clock_(clock),
+      method_(MethodOf(group, "Leader")),
+      timeout_(connect_timeout + kReplacedLeaderGrace),
+      rpc_(std::move(rpc)) {}
 
 void LeaderPoll::Ask(const Endpoint& server, absl::Duration interval) {
   {

@@ -20,13 +20,14 @@
 #include "base/succession.h"
 #include "quorate/environment.h"
 #include "quorate/status.h"
-#include "quorate/tls.h"
 #include "quorate/transport.h"
 
 namespace quorate::service {
 
 // A server that is asked this often shows several times within kReplacedLeaderGrace that it lives.
 inline constexpr absl::Duration kLifeSignInterval = absl::Milliseconds(200);
+// A server that leaves the question open for longer no longer keeps its queries from its successor.
+inline constexpr absl::Duration kLifeSignPatience = absl::Milliseconds(150);
 
 class LeaderPoll {
  public:
@@ -36,8 +37,7 @@ class LeaderPoll {
     LeaderHint leader = {};  // the id is kNoNode if the server named no leader
   };
 
-  LeaderPoll(Clock* clock, absl::string_view group, absl::Duration connect_timeout,
-             const std::optional<TlsOptions>& tls);
+  LeaderPoll(Clock* clock, absl::string_view group, absl::Duration connect_timeout, std::unique_ptr<RpcClient> rpc);
 
   // Does nothing if the server's last question is still open, or was asked less than `interval` ago.
   void Ask(const Endpoint& server, absl::Duration interval);

@@ -54,20 +54,36 @@ absl::Status AwaitRead(QuorumNode& node, absl::AnyInvocable<void()> read, absl::
 
 }  // namespace
 
-absl::StatusOr<std::string> QuorumMember::Write(std::string record, absl::Duration timeout) {
-  return AwaitOutsideCallback<absl::StatusOr<std::string>>(
-      *node(), [&](auto done) { Write(std::move(record), std::move(done), timeout); });
+absl::StatusOr<std::string> QuorumMember::Write(std::string record, const WriteOptions& options) {
+  using Result = absl::StatusOr<std::string>;
+  // The result comes from the apply thread, which may hang. The node's own error gets a head start.
+  const auto write = [&]() -> Result {
+    std::promise<Result> ended;
+    std::future<Result> result = ended.get_future();
+    Write(std::move(record), options,
+          [ended = std::move(ended)](Result written) mutable { ended.set_value(std::move(written)); });
+    const absl::Duration wait = std::clamp(options.timeout, absl::ZeroDuration(), absl::Hours(24 * 365));
+    if (result.wait_for(absl::ToChronoNanoseconds(wait + absl::Milliseconds(500))) == std::future_status::ready)
+      return result.get();
+    return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                     "the write's deadline passed while this member's state machine, or a callback, held its thread");
+  };
+  return AwaitOutsideCallback<Result>(*node(), [&](auto done) { std::move(done)(write()); });
 }
 
-void QuorumMember::Write(std::string record, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done,
-                         absl::Duration timeout) {
-  Proposal proposal{.timeout = timeout};
+void QuorumMember::Write(std::string record, const WriteOptions& options, WriteDone done) {
+  Proposal proposal{
+      .timeout = options.timeout, .host_version = options.host_version, .frees_space = options.frees_space};
   proposal.records.push_back(std::move(record));
-  node()->Write(std::move(proposal), [done = std::move(done)](absl::StatusOr<Proposed> written) mutable {
-    if (!done) return;
-    if (!written.ok()) return std::move(done)(written.status());
-    std::move(done)(std::move(written->results.front()));
-  });
+  node()->Write(std::move(proposal), service::WithOneResult(std::move(done)));
+}
+
+absl::StatusOr<std::string> QuorumMember::Write(std::string record, absl::Duration timeout) {
+  return Write(std::move(record), WriteOptions{.timeout = timeout});
+}
+
+void QuorumMember::Write(std::string record, WriteDone done, absl::Duration timeout) {
+  Write(std::move(record), WriteOptions{.timeout = timeout}, std::move(done));
 }
 
 void QuorumMember::RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout,

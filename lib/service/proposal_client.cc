@@ -11,33 +11,29 @@
 // The sweep also watches the election (M-80). While a target is silent, it asks the members who leads, and takes the
 // calls away from a target that has been replaced. The result of an attempt that was given up is ignored.
 //
-// With exactly_once, a proposal gets its id before its first attempt. While there is no session, proposals wait for a
-// call of the client's own that opens one.
+// What is to apply exactly once goes into a WriteSession, whose proposals are then calls like any other.
 #include "quorate/proposal_client.h"
 
 #include <algorithm>
 #include <atomic>
 #include <list>
 #include <mutex>
-#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/final_error.h"
 #include "base/retry.h"
 #include "base/succession.h"
 #include "base/voter_check.h"
-#include "net/tls_context.h"
-#include "quorate/cluster_name.h"
 #include "quorate/status.h"
-#include "quorate/system.h"
-#include "quorate/transport_adapters.h"
+#include "quorum/write_session.h"
 #include "service/call_errors.h"
+#include "service/client_links.h"
 #include "service/gate.h"
 #include "service/leader_poll.h"
 #include "service/proposal_codec.h"
 #include "service/proposal_link.h"
 #include "service/server_watch.h"
-#include "service/topic_client.h"
 #include "transport/byte_stream.h"
 
 namespace quorate {
@@ -77,6 +73,9 @@ struct Call {
   Instant deadline;
   ProposedDone proposed;
   AnswerDone answered;
+  std::optional<ProposalId> id;  // set for a proposal of the session, whose writes count in the window instead
+  int32_t host_version = 0;
+  uint64_t ticket = 0;
 
   // Guarded by the client's mutex.
   bool done = false;
@@ -85,11 +84,11 @@ struct Call {
   bool may_have_applied = false;
   bool met_full_disk = false;
   absl::Status last_error;
-  std::optional<ProposalId> id;  // changed only between attempts
   std::list<std::shared_ptr<Call>>::iterator place;
 
   // Of whoever is at it: the attempt, or what follows it.
   int hops = 0;
+  quorum::RefusalBackoff backoff;
 };
 using CallPtr = std::shared_ptr<Call>;
 
@@ -114,29 +113,34 @@ bool IsDialable(const Endpoint& endpoint) { return !endpoint.host.empty() && end
 std::optional<Epoch> EpochOf(const Proposed& proposed) { return proposed.epoch; }
 std::optional<Epoch> EpochOf(const ReadAnswer&) { return std::nullopt; }
 
-absl::Status KeyWithoutTopic() {
-  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a key needs ProposalClientOptions::topic");
+absl::Status ClientWasClosed(Outcome outcome) {
+  return FinalHere(MakeError(Reason::kShuttingDown, outcome, "the client was closed before the answer came"));
 }
 
-uint32_t MillisLeft(absl::Duration left) {
-  return static_cast<uint32_t>(std::clamp<int64_t>(absl::ToInt64Milliseconds(left), 1, UINT32_MAX));
+// `last` is the error of the last attempt.
+absl::Status NotDoneInTime(absl::Duration timeout, const absl::Status& last) {
+  StatusDetail detail = DetailOf(last).value_or(StatusDetail());
+  detail.reason = Reason::kDeadlineExceeded;
+  detail.outcome = Outcome::kNotApplied;
+  return MakeError(detail, absl::StrCat("it couldn't be done within ", absl::FormatDuration(timeout),
+                                        last.ok() ? "" : "; last: ", last.message()));
 }
+
+// The client whose writes this thread completes. The writes that its callbacks add leave together afterwards.
+thread_local const ProposalClient* completing_client = nullptr;
 
 class ProposalClientImpl final : public ProposalClient {
  public:
-  explicit ProposalClientImpl(ProposalClientOptions options)
+  ProposalClientImpl(ProposalClientOptions options, const service::ClientLinks& links)
       : options_(std::move(options)),
         executor_(options_.executors->MakeSerial("quorate-client")),
-        streams_(transport::NewGrpcByteStreamClient(executor_.get(), options_.tls)),
-        poll_(options_.clock, options_.group, options_.connect_timeout, options_.tls),
-        target_(std::make_shared<Target>(options_.servers.front(), std::nullopt)) {
-    GrpcRpcClientOptions rpc;
-    rpc.connect_timeout = options_.connect_timeout;
-    rpc.tls = options_.tls;
-    if (options_.mode == ProposalMode::kUnary) rpc_ = NewGrpcRpcClient(rpc);
-  }
+        streams_(links.make_streams(executor_.get())),
+        rpc_(options_.mode == ProposalMode::kUnary ? links.make_rpc() : nullptr),
+        poll_(options_.clock, options_.group, options_.connect_timeout, links.make_rpc()),
+        target_(std::make_shared<Target>(options_.servers.front(), std::nullopt)) {}
   ~ProposalClientImpl() override { Close(); }
 
+  void Write(std::string record, const WriteOptions& options, WriteDone done) override;
   void Propose(std::string record, const ProposeOptions& options, ProposedDone done) override {
     std::vector<std::string> records;
     records.push_back(std::move(record));
@@ -149,14 +153,14 @@ class ProposalClientImpl final : public ProposalClient {
 
  private:
   void Begin(CallPtr call);
-  absl::Status Admit(const CallPtr& call);
-  void Enlist(const CallPtr& call);  // with mutex_ held
-  bool GiveId(const CallPtr& call);
-  void OnSessionOpened(const absl::StatusOr<Proposed>& opened);
-  bool LeaveExpiredSession(const CallPtr& call);
+  absl::Status Admit(size_t records, size_t bytes, absl::Duration timeout);  // with mutex_ held
+  void BeginWrite(quorum::SessionWrite write);
+  void SendWrites();
+  CallPtr CallOf(const quorum::SessionProposal& proposal);
+  void CompleteWrites();
   void Attempt(const CallPtr& call);
-  void AttemptByStream(const Try& attempt, absl::Duration left, const std::optional<ProposalId>& id);
-  void AttemptByUnaryCall(const Try& attempt, absl::Duration left, const std::optional<ProposalId>& id);
+  void AttemptByStream(const Try& attempt, absl::Duration left);
+  void AttemptByUnaryCall(const Try& attempt, absl::Duration left);
   template <typename Result>
   void OnResult(const Try& attempt, absl::StatusOr<Result> result);
   static void EndAttempt(Call* call, const absl::Status& status);  // with mutex_ held
@@ -174,7 +178,7 @@ class ProposalClientImpl final : public ProposalClient {
   [[nodiscard]] absl::Status PolledHint() const;
   void WatchElection();
   void Review(const TargetPtr& target, Departures* out);  // with mutex_ held
-  [[nodiscard]] bool LeavesEarly(const Call& call, bool missed_election) const;
+  [[nodiscard]] bool LeavesEarly(const Call& call, const ServerWatch::Verdict& verdict) const;
 
   const ProposalClientOptions options_;
   service::Gate gate_;  // around every use of streams_ and rpc_, and around WatchElection
@@ -191,6 +195,7 @@ class ProposalClientImpl final : public ProposalClient {
   std::mutex closing_;           // held by Close
   bool closed_ = false;          // guarded by mutex_
   std::list<CallPtr> open_;      // guarded by mutex_
+  size_t admitted_ = 0;          // guarded by mutex_; the application's open calls
   size_t open_bytes_ = 0;        // guarded by mutex_
   TargetPtr target_;             // guarded by mutex_
   size_t next_server_ = 0;       // guarded by mutex_; whom to try when nobody has a hint, one before
@@ -198,22 +203,37 @@ class ProposalClientImpl final : public ProposalClient {
   uint64_t stall_answered_ = 0;  // guarded by mutex_
   Instant stall_since_;          // guarded by mutex_
 
-  std::optional<SessionId> session_;       // guarded by mutex_
-  CallPtr opening_;                        // guarded by mutex_; the call that opens a session, or null
-  std::vector<CallPtr> awaiting_session_;  // guarded by mutex_
-  uint64_t next_sequence_ = 0;             // guarded by mutex_
-  std::set<uint64_t> unsettled_;           // guarded by mutex_; sequences of open calls in session_
+  quorum::WriteSession session_{quorum::WriteSession::Caller::kRemote};  // guarded by mutex_
+  bool sends_later_ = false;                                             // guarded by mutex_
+  absl::Status session_error_;  // guarded by mutex_; of the last attempt in the session
 };
 
 // ---- Calls -----------------------------------------------------------------------------------------
 
 void ProposalClientImpl::ProposeAll(std::vector<std::string> records, const ProposeOptions& options,
                                     ProposedDone done) {
+  if (!done) done = [](const absl::StatusOr<Proposed>&) {};
+  if (options.key.has_value()) return service::CallBack(done, service::KeyWithoutTopic());
+  // A server that forwards could pass a copy on long after its repetition, and so undo a later write.
+  if (options_.exactly_once || (options_.forwarding && options.idempotent)) {
+    return BeginWrite({.records = std::move(records),
+                       .terms = {.frees_space = options.frees_space, .expected_epoch = options.expected_epoch},
+                       .timeout = options.timeout,
+                       .done = std::move(done)});
+  }
   auto call = std::make_shared<Call>();
   call->records = std::move(records);
   call->options = options;
-  call->proposed = done ? std::move(done) : ProposedDone([](const absl::StatusOr<Proposed>&) {});
+  call->proposed = std::move(done);
   Begin(std::move(call));
+}
+
+void ProposalClientImpl::Write(std::string record, const WriteOptions& options, WriteDone done) {
+  quorum::SessionWrite write{.terms = {options.host_version, options.frees_space},
+                             .timeout = options.timeout,
+                             .done = service::WithOneResult(std::move(done))};
+  write.records.push_back(std::move(record));
+  BeginWrite(std::move(write));
 }
 
 void ProposalClientImpl::Read(std::string query, absl::Duration timeout, AnswerDone done) {
@@ -228,113 +248,116 @@ void ProposalClientImpl::Read(std::string query, absl::Duration timeout, AnswerD
 
 void ProposalClientImpl::Begin(CallPtr call) {
   for (const std::string& record : call->records) call->bytes += record.size();
-  if (const absl::Status refusal = Admit(call); !refusal.ok()) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (const absl::Status refusal = Admit(call->records.size(), call->bytes, call->options.timeout); !refusal.ok()) {
+    lock.unlock();
     call->is_read ? service::CallBack(call->answered, refusal) : service::CallBack(call->proposed, refusal);
     return;
   }
+  call->deadline = options_.clock->Now() + call->options.timeout;
+  call->place = open_.insert(open_.end(), call);
+  lock.unlock();
   Attempt(call);
 }
 
-absl::Status ProposalClientImpl::Admit(const CallPtr& call) {
-  const absl::Duration timeout = call->options.timeout;
-  if (absl::Status bad = service::CheckCall(call->records.size(), call->bytes, timeout); !bad.ok()) return bad;
-  if (call->options.key.has_value()) return KeyWithoutTopic();
-  call->deadline = options_.clock->Now() + timeout;
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (closed_) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the client was closed");
-  const size_t own = opening_ != nullptr && !opening_->done ? 1 : 0;
-  if (open_.size() - own >= options_.window || open_bytes_ + call->bytes > options_.window_bytes) {
+absl::Status ProposalClientImpl::Admit(size_t records, size_t bytes, absl::Duration timeout) {
+  if (absl::Status bad = service::CheckCall(records, bytes, timeout); !bad.ok()) return bad;
+  if (closed_) return FinalHere(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the client was closed"));
+  if (admitted_ >= options_.window || open_bytes_ + bytes > options_.window_bytes) {
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     absl::StrCat(open_.size(), " calls with ", open_bytes_,
+                     absl::StrCat(admitted_, " calls with ", open_bytes_,
                                   " bytes have no answer yet (limits: window = ", options_.window,
                                   ", window_bytes = ", options_.window_bytes, ")"));
   }
-  Enlist(call);
-  return absl::OkStatus();
-}
-
-void ProposalClientImpl::Enlist(const CallPtr& call) {
-  call->place = open_.insert(open_.end(), call);
-  open_bytes_ += call->bytes;
+  ++admitted_;
+  open_bytes_ += bytes;
   if (!std::exchange(sweeping_, true)) {
     stall_since_ = options_.clock->Now();
     executor_->PostAt(stall_since_ + kSweepInterval, [this] { Sweep(); });
   }
+  return absl::OkStatus();
 }
 
 // ---- The session -----------------------------------------------------------------------------------
 
-// False: the call has ended, or waits for a session.
-bool ProposalClientImpl::GiveId(const CallPtr& call) {
-  CallPtr open;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (call->done || closed_) return false;
-    if (!call->id.has_value() && session_.has_value()) {
-      call->id = ProposalId{*session_, next_sequence_++};
-      unsettled_.insert(call->id->sequence);
-    }
-    if (call->id.has_value()) {
-      if (call->id->session == session_) call->id->settled_below = *unsettled_.begin();
-      return true;
-    }
-    awaiting_session_.push_back(call);
-    if (opening_ != nullptr) return false;
-    open = opening_ = std::make_shared<Call>();
-    open->id = ProposalId();
-    open->options.timeout = call->options.timeout;
-    open->deadline = call->deadline;
-    open->proposed = [this](const absl::StatusOr<Proposed>& opened) { OnSessionOpened(opened); };
-    Enlist(open);
+void ProposalClientImpl::BeginWrite(quorum::SessionWrite write) {
+  for (const std::string& record : write.records) write.bytes += record.size();
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (const absl::Status refusal = Admit(write.records.size(), write.bytes, write.timeout); !refusal.ok()) {
+    lock.unlock();
+    return service::CallBack(write.done, refusal);
   }
-  Attempt(open);
-  return false;
+  write.deadline = options_.clock->Now() + write.timeout;
+  session_.Add(std::move(write));
+  lock.unlock();
+  if (completing_client != this) SendWrites();
 }
 
-void ProposalClientImpl::OnSessionOpened(const absl::StatusOr<Proposed>& opened) {
-  std::vector<CallPtr> waiting;
+// A write that ends in here is left to the sweep, because this may be the thread of another write's caller.
+void ProposalClientImpl::SendWrites() {
+  std::vector<CallPtr> calls;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    opening_ = nullptr;
-    waiting.swap(awaiting_session_);
-    if (opened.ok()) session_ = SessionId{opened->epoch, opened->base_offset};
-    for (const CallPtr& call : waiting) call->last_error = opened.status();
-  }
-  const Reason reason = ReasonOf(opened.status());
-  for (const CallPtr& call : waiting) {
-    if (opened.ok() || reason == Reason::kDeadlineExceeded) {
-      Attempt(call);  // one with a later deadline opens a session again
-    } else if (reason == Reason::kInvalidArgument) {
-      Fail(call, MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                           "the server has no client sessions: exactly_once needs quorate 0.3 or later"));
-    } else {
-      Fail(call, WithOutcome(opened.status(), Outcome::kNotApplied, "; no client session could be opened"));
+    if (closed_) return;
+    const Instant now = options_.clock->Now();
+    const Instant busy_until = session_.BusyUntil();
+    while (const std::optional<quorum::SessionProposal> proposal = session_.Next(now, now < busy_until)) {
+      const CallPtr& call = calls.emplace_back(CallOf(*proposal));
+      call->place = open_.insert(open_.end(), call);
+    }
+    if (session_.IsGathering() && !std::exchange(sends_later_, true)) {
+      executor_->PostAt(busy_until, [this] {
+        std::unique_lock<std::mutex> timer_lock(mutex_);
+        sends_later_ = false;
+        timer_lock.unlock();
+        SendWrites();
+      });
     }
   }
+  for (const CallPtr& call : calls) Attempt(call);
 }
 
-// True: no attempt of the call can have been applied, so it may continue in a new session.
-bool ProposalClientImpl::LeaveExpiredSession(const CallPtr& call) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (!call->id.has_value()) return false;
-  if (call->id->session == session_) {
-    session_.reset();
-    unsettled_.clear();
+CallPtr ProposalClientImpl::CallOf(const quorum::SessionProposal& proposal) {
+  auto call = std::make_shared<Call>();
+  call->records = std::vector<std::string>(proposal.records.begin(), proposal.records.end());
+  call->options = {.timeout = proposal.timeout,
+                   .idempotent = true,
+                   .expected_epoch = proposal.terms.expected_epoch,
+                   .frees_space = proposal.terms.frees_space};
+  call->host_version = proposal.terms.host_version;
+  call->deadline = proposal.deadline;
+  call->id = proposal.id;
+  call->ticket = proposal.ticket;
+  return call;
+}
+
+void ProposalClientImpl::CompleteWrites() {
+  std::vector<quorum::EndedWrite> ended;
+  bool is_closed = false;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    is_closed = closed_;
+    if (is_closed) session_.FailUncarried(ClientWasClosed(Outcome::kNotApplied));
+    ended = session_.TakeEnded();
+    admitted_ -= ended.size();
+    for (const quorum::EndedWrite& one : ended) open_bytes_ -= one.write.bytes;
   }
-  if (call->may_have_applied) return false;
-  call->id.reset();
-  return true;
+  const ProposalClient* const outer = std::exchange(completing_client, this);
+  for (auto& [write, result] : ended) {
+    if (is_closed && !result.ok()) result = FinalHere(result.status());
+    service::CallBack(write.done, std::move(result));
+  }
+  completing_client = outer;
+  SendWrites();
 }
 
 // ---- Attempts --------------------------------------------------------------------------------------
 
 void ProposalClientImpl::Attempt(const CallPtr& call) {
   const absl::Duration left = call->deadline - options_.clock->Now();
-  if (left <= absl::ZeroDuration()) return Expire(call);
-  if (options_.exactly_once && !call->is_read && !GiveId(call)) return;
-  if (!gate_.Enter()) return;  // Close answers
+  if (left <= absl::ZeroDuration()) return call->id.has_value() ? void() : Expire(call);  // see SendWrites
+  if (!gate_.Enter()) return;                                                             // Close answers
   Try attempt{call, nullptr};
-  std::optional<ProposalId> id;  // a copy, because a sweep may start the next attempt before this one is sent
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     // Close has fixed the outcome of every open call, and may be about to report this one as not applied.
@@ -342,7 +365,6 @@ void ProposalClientImpl::Attempt(const CallPtr& call) {
       attempt.target = call->under_way = target_;
       attempt.number = ++call->attempts;
       attempt.frees_space = call->options.frees_space && call->met_full_disk;
-      id = call->id;
       if (rpc_ == nullptr && target_->link == nullptr) {
         target_->link =
             ProposalLink::Open(streams_.get(), target_->watch.server(), service::MethodOf(options_.group, "Stream"),
@@ -355,22 +377,22 @@ void ProposalClientImpl::Attempt(const CallPtr& call) {
   if (attempt.target != nullptr) {
     sent_.fetch_add(1, std::memory_order_relaxed);
     if (attempt.number > 1) retries_.fetch_add(1, std::memory_order_relaxed);
-    rpc_ == nullptr ? AttemptByStream(attempt, left, id) : AttemptByUnaryCall(attempt, left, id);
+    rpc_ == nullptr ? AttemptByStream(attempt, left) : AttemptByUnaryCall(attempt, left);
   }
   gate_.Leave();
 }
 
-void ProposalClientImpl::AttemptByStream(const Try& attempt, absl::Duration left, const std::optional<ProposalId>& id) {
+void ProposalClientImpl::AttemptByStream(const Try& attempt, absl::Duration left) {
   const CallPtr& call = attempt.call;
   ProposalLink* const link = attempt.target->link.get();
   bool taken = false;
   if (call->is_read) {
     AnswerDone done = [this, attempt](absl::StatusOr<ReadAnswer> result) { OnResult(attempt, std::move(result)); };
-    taken = link->Read(call->records.front(), MillisLeft(left), &done);
+    taken = link->Read(call->records.front(), service::WireMillis(left), &done);
   } else {
     ProposedDone done = [this, attempt](absl::StatusOr<Proposed> result) { OnResult(attempt, std::move(result)); };
-    taken = link->Propose(call->records, MillisLeft(left), call->options.expected_epoch, id, &done, {},
-                          attempt.frees_space);
+    taken = link->Propose(call->records, service::WireMillis(left), call->options.expected_epoch, call->id, &done, {},
+                          attempt.frees_space, call->host_version);
   }
   if (!taken) {
     OnResult<Proposed>(attempt, MakeError(Reason::kUnreachable, Outcome::kNotApplied,
@@ -378,12 +400,11 @@ void ProposalClientImpl::AttemptByStream(const Try& attempt, absl::Duration left
   }
 }
 
-void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration left,
-                                            const std::optional<ProposalId>& id) {
+void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration left) {
   const CallPtr& call = attempt.call;
   const Endpoint& target = attempt.target->watch.server();
   if (call->is_read) {
-    const service::WireRead read{0, call->records.front(), MillisLeft(left)};
+    const service::WireRead read{0, call->records.front(), service::WireMillis(left)};
     rpc_->Call(target, service::MethodOf(options_.group, "Read"), service::EncodeRead(read), left + kUnaryGrace,
                [this, attempt](absl::StatusOr<std::string> reply) {
                  OnResult<ReadAnswer>(attempt, reply.ok() ? service::DecodeAnswer(*reply) : reply.status());
@@ -391,9 +412,10 @@ void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration l
     return;
   }
   service::WireProposal proposal;
-  proposal.timeout_ms = MillisLeft(left);
+  proposal.timeout_ms = service::WireMillis(left);
   proposal.expected_epoch = call->options.expected_epoch;
-  proposal.proposal_id = id;
+  proposal.proposal_id = call->id;
+  proposal.host_version = call->host_version;
   proposal.frees_space = attempt.frees_space;
   const std::vector<absl::string_view> records(call->records.begin(), call->records.end());
   rpc_->Call(target, service::MethodOf(options_.group, "Propose"),
@@ -419,6 +441,7 @@ void ProposalClientImpl::OnResult(const Try& attempt, absl::StatusOr<Result> res
     if (call.done || call.under_way == nullptr || call.attempts != attempt.number) return;
     attempt.target->watch.OnResult(result.ok(), result.ok() ? EpochOf(*result) : std::nullopt);
     EndAttempt(&call, result.status());
+    if (call.id.has_value()) session_error_ = result.status();
   }
   result.ok() ? Finish(attempt.call, std::move(result)) : OnFailure(attempt, result.status());
 }
@@ -440,20 +463,21 @@ bool ProposalClientImpl::MayRepeat(const Call& call, const absl::Status& error) 
   if (ReasonOf(error) == Reason::kWrongCluster && !options_.cluster_name.empty() &&
       OutcomeOf(error) == Outcome::kNotApplied)
     return true;
-  return MayTryAgain(error, call.options.idempotent || options_.exactly_once,
-                     {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace,
-                      RetryCondition::kConnection});
+  return quorum::MayPass(error, call.options.idempotent);
 }
 
 void ProposalClientImpl::OnFailure(const Try& attempt, const absl::Status& error) {
   const CallPtr& call = attempt.call;
   const bool lacked_mark = ReasonOf(error) == Reason::kDiskFull && OutcomeOf(error) == Outcome::kNotApplied &&
                            call->options.frees_space && !attempt.frees_space;
-  if (lacked_mark || (ReasonOf(error) == Reason::kSessionExpired && LeaveExpiredSession(call))) {
-    return executor_->Post([this, call] { Attempt(call); });
-  }
+  if (lacked_mark) return executor_->Post([this, call] { Attempt(call); });
   if (!MayRepeat(*call, error)) return Fail(call, error);
-  const bool elsewhere = ReasonOf(error) != Reason::kOverloaded && Redirect(attempt.target, error);
+  if (ReasonOf(error) == Reason::kOverloaded) {
+    executor_->PostAt(call->backoff.Next(options_.clock->Now(), call->deadline, call->options.timeout),
+                      [this, call] { Attempt(call); });
+    return;
+  }
+  const bool elsewhere = Redirect(attempt.target, error);
   absl::Duration pause;
   if (!elsewhere || ++call->hops % kHopsMax == 0) {
     pause = ExponentialBackoff(kPauseMin, kPauseMax, attempt.number);
@@ -503,12 +527,25 @@ bool ProposalClientImpl::Claim(const CallPtr& call) {
   if (std::exchange(call->done, true)) return false;
   open_bytes_ -= call->bytes;
   open_.erase(call->place);
-  if (call->id.has_value() && call->id->session == session_) unsettled_.erase(call->id->sequence);
+  if (!call->id.has_value()) --admitted_;
   return true;
 }
 
 void ProposalClientImpl::Finish(const CallPtr& call, absl::StatusOr<Proposed> result) {
-  if (Claim(call)) service::CallBack(call->proposed, std::move(result));
+  if (!Claim(call)) return;
+  if (!call->id.has_value()) return service::CallBack(call->proposed, std::move(result));
+  // The next attempt belongs to another call, in the next session.
+  if (ReasonOf(result.status()) == Reason::kSessionExpired && OutcomeOf(result.status()) == Outcome::kNotApplied)
+    retries_.fetch_add(1, std::memory_order_relaxed);
+  if (call->id->opens_session() && ReasonOf(result.status()) == Reason::kInvalidArgument) {
+    result = MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                       "the server has no client sessions: exactly_once needs quorate 0.3 or later");
+  }
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    session_.OnResult(options_.clock->Now(), call->ticket, std::move(result));
+  }
+  CompleteWrites();
 }
 
 void ProposalClientImpl::Finish(const CallPtr& call, absl::StatusOr<ReadAnswer> result) {
@@ -543,10 +580,7 @@ void ProposalClientImpl::Expire(const CallPtr& call) {
     const Outcome outcome = call->is_read ? Outcome::kNotApplied : Outcome::kUnknown;
     return Fail(call, MakeError(Reason::kDeadlineExceeded, outcome, absl::StrCat("no answer within ", span)));
   }
-  StatusDetail detail = DetailOf(last).value_or(StatusDetail());
-  detail.reason = Reason::kDeadlineExceeded;
-  detail.outcome = Outcome::kNotApplied;
-  Fail(call, MakeError(detail, absl::StrCat("it couldn't be done within ", span, "; last: ", last.message())));
+  Fail(call, NotDoneInTime(call->options.timeout, last));
 }
 
 void ProposalClientImpl::Sweep() {
@@ -560,20 +594,22 @@ void ProposalClientImpl::Sweep() {
     const Instant now = options_.clock->Now();
     for (const CallPtr& call : open_) {
       // The server's word is better than ours, if it comes.
-      if (call->deadline + kSweepInterval > now) continue;
+      if (call->deadline + quorum::kVerdictGrace > now) continue;
       late.push_back(call);
       // A call that waits at an earlier target says nothing about the present one.
       silent |= call->under_way == target_;
     }
     stalled = IsStalled(now);
     target = target_;
-    sweeping_ = !open_.empty() && !closed_;
+    session_.Expire(now, [this](absl::Duration timeout) { return NotDoneInTime(timeout, session_error_); });
+    sweeping_ = (!open_.empty() || !session_.empty()) && !closed_;
     if (sweeping_) executor_->PostAt(now + kSweepInterval, [this] { Sweep(); });
   }
   // Whoever let a deadline pass may hang; the others know where the leader is.
   if (stalled || silent) Redirect(target, silent ? absl::OkStatus() : PolledHint());
   // The callbacks run after the redirect, so that a caller's next call goes to the new target.
   for (const CallPtr& call : late) Expire(call);
+  CompleteWrites();
 }
 
 bool ProposalClientImpl::IsStalled(Instant now) {
@@ -645,7 +681,7 @@ void ProposalClientImpl::Review(const TargetPtr& target, Departures* out) {
   for (const CallPtr& call : open_) {
     if (call->under_way != target) continue;
     // After the grace, a stream ends its calls itself, because it knows which of them were never written.
-    if (LeavesEarly(*call, verdict.missed_election) || (grace_is_over && target->link == nullptr)) {
+    if (LeavesEarly(*call, verdict) || (grace_is_over && target->link == nullptr)) {
       EndAttempt(call.get(), LeaderWasReplaced());
       out->given_up.push_back({call, target, call->attempts});
     } else {
@@ -656,12 +692,12 @@ void ProposalClientImpl::Review(const TargetPtr& target, Departures* out) {
 }
 
 // Whether the call is repeated elsewhere although its target may still act on it.
-bool ProposalClientImpl::LeavesEarly(const Call& call, bool missed_election) const {
+bool ProposalClientImpl::LeavesEarly(const Call& call, const ServerWatch::Verdict& verdict) const {
   if (call.options.expected_epoch.has_value()) return false;  // a successor would only refuse it
-  if (call.is_read || options_.exactly_once) return true;
-  // A replaced leader can't commit its copy after the successor's. A server that forwards could pass its copy on when
-  // it wakes up, and so undo a later write.
-  return call.options.idempotent && missed_election && !options_.forwarding;
+  // A query may be why its server has handed over, and would hold up the successor too.
+  if (call.is_read) return call.records.front().empty() || !verdict.may_yet_know;
+  // A replaced leader can't commit its copy after the successor's.
+  return call.id.has_value() || (call.options.idempotent && verdict.missed_election);
 }
 
 // ---- The end ---------------------------------------------------------------------------------------
@@ -677,9 +713,8 @@ void ProposalClientImpl::Close() {
       left.emplace_back(call, open_fate ? Outcome::kUnknown : Outcome::kNotApplied);
     }
   }
-  for (const auto& [call, outcome] : left) {
-    Fail(call, MakeError(Reason::kShuttingDown, outcome, "the client was closed before the answer came"));
-  }
+  for (const auto& [call, outcome] : left) Fail(call, ClientWasClosed(outcome));
+  CompleteWrites();
   gate_.CloseAndWait();
   streams_.reset();
   rpc_.reset();
@@ -700,42 +735,8 @@ ProposalClient::Counters ProposalClientImpl::counters() const {
 
 }  // namespace
 
-void ProposalClient::ReadByKey(absl::string_view /*key*/, absl::string_view /*query*/, absl::Duration /*timeout*/,
-                               AnswerDone done) {
-  if (done) service::CallBack(done, KeyWithoutTopic());
-}
-
-absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalClientOptions options) {
-  std::string problem;
-  if (options.servers.empty()) problem = "servers is empty; at least one node must be known";
-  for (const Endpoint& server : options.servers) {
-    if (const std::string fault = FindAddressFault(server); !fault.empty()) problem = absl::StrCat("servers ", fault);
-  }
-  if (options.window == 0 || options.window_bytes == 0) problem = "window and window_bytes must be positive";
-  if (options.connect_timeout <= absl::ZeroDuration() || options.connect_timeout == absl::InfiniteDuration()) {
-    problem = "connect_timeout must be positive and finite";
-  }
-  if (!options.topic.empty() &&
-      (options.mode != ProposalMode::kStream || options.forwarding || !options.group.empty())) {
-    problem = "a client with a topic calls each partition's leader itself, so it takes no mode, forwarding or group";
-  }
-  if (!problem.empty()) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
-  if (absl::Status bad = service::CheckGroup(options.group); !bad.ok()) return bad;
-  absl::StatusOr<ClusterId> cluster = ClusterId();
-  if (!options.cluster_name.empty()) {
-    cluster = ParseClusterId(options.cluster_name);
-    if (!cluster.ok()) return cluster.status();
-    options.group = service::GroupInCluster(options.group, *cluster);
-  }
-  if (options.tls.has_value()) {
-    absl::StatusOr<std::shared_ptr<net::TlsContext>> tls = net::TlsContext::Create(*options.tls);
-    if (!tls.ok()) return tls.status();
-    options.tls->context = *std::move(tls);
-  }
-  if (options.clock == nullptr) options.clock = SystemClock();
-  if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
-  if (!options.topic.empty()) return service::NewTopicClient(options, *cluster);
-  return std::make_unique<ProposalClientImpl>(std::move(options));
+std::unique_ptr<ProposalClient> service::NewQuorumClient(ProposalClientOptions options, const ClientLinks& links) {
+  return std::make_unique<ProposalClientImpl>(std::move(options), links);
 }
 
 }  // namespace quorate

@@ -32,8 +32,13 @@ constexpr uint32_t kAbsent = UINT32_MAX;
 constexpr ProposalFields kStreamFields{V(1), B(2), V(3), V(4), kAbsent, B(6)};
 constexpr ProposalFields kUnaryFields{kAbsent, B(1), V(2), V(3), V(4), kAbsent};
 
-constexpr uint32_t kProposalIdField = 5;  // in both
-constexpr uint32_t kFreesSpaceField = 7;  // likewise
+constexpr uint32_t kProposalIdField = 5;   // in both
+constexpr uint32_t kFreesSpaceField = 7;   // likewise
+constexpr uint32_t kHostVersionField = 8;  // likewise
+
+uint64_t HostVersionOf(const WireProposal& proposal) {
+  return proposal.host_version > 0 ? static_cast<uint64_t>(proposal.host_version) : 0;
+}
 
 bool ParseProposalId(absl::string_view bytes, ProposalId* id) {
   WireReader in(bytes);
@@ -85,6 +90,8 @@ bool ParseProposal(absl::string_view bytes, const ProposalFields& fields, Stream
       if (!ParseProposalId(in.TakeBytes(), &proposal.proposal_id.emplace())) in.Fail();
     } else if (key == V(kFreesSpaceField)) {
       proposal.frees_space = in.TakeVarint(1) == 1;
+    } else if (key == V(kHostVersionField)) {
+      proposal.host_version = static_cast<int32_t>(in.TakeVarint(INT32_MAX));
     } else if (key == fields.proposer) {
       proposal.proposer = in.TakeBytes();
     } else if (key == fields.no_forwarding) {
@@ -252,7 +259,7 @@ void AppendStreamProposal(const WireProposal& proposal, absl::Span<const absl::s
   const size_t proposer = proposal.proposer.empty() ? 0 : BytesFieldSize(proposal.proposer.size());
   const size_t size = VarintFieldSize(proposal.id) + RepeatedSize(records) + VarintFieldSize(proposal.timeout_ms) +
                       EpochFieldSize(proposal.expected_epoch) + proposal_id.size() + proposer +
-                      VarintFieldSize(proposal.frees_space ? 1 : 0);
+                      VarintFieldSize(proposal.frees_space ? 1 : 0) + VarintFieldSize(HostVersionOf(proposal));
   AppendBytesPrefix(1, size, out);
   AppendVarintField(1, proposal.id, out);
   for (const absl::string_view record : records) AppendBytesField(2, record, out);
@@ -261,6 +268,7 @@ void AppendStreamProposal(const WireProposal& proposal, absl::Span<const absl::s
   out->append(proposal_id);
   if (proposer > 0) AppendBytesField(6, proposal.proposer, out);
   AppendVarintField(kFreesSpaceField, proposal.frees_space ? 1 : 0, out);
+  AppendVarintField(kHostVersionField, HostVersionOf(proposal), out);
 }
 
 void AppendStreamRead(const WireRead& read, std::string* out) {
@@ -284,6 +292,7 @@ std::string EncodePropose(const WireProposal& proposal, absl::Span<const absl::s
   AppendVarintField(4, no_forwarding ? 1 : 0, &out);
   out.append(ProposalIdField(proposal.proposal_id));
   AppendVarintField(kFreesSpaceField, proposal.frees_space ? 1 : 0, &out);
+  AppendVarintField(kHostVersionField, HostVersionOf(proposal), &out);
   return out;
 }
 

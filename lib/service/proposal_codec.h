@@ -40,6 +40,7 @@ struct WireProposal {
   std::optional<ProposalId> proposal_id = {};
   absl::string_view proposer = {};  // of a forwarded one; only on streams
   bool frees_space = false;
+  int32_t host_version = 0;
 };
 
 struct WireRead {

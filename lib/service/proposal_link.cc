@@ -56,7 +56,7 @@ std::shared_ptr<ProposalLink> ProposalLink::Open(transport::ByteStreamClient* cl
 
 bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeout_ms,
                            std::optional<Epoch> expected_epoch, const std::optional<ProposalId>& proposal_id,
-                           ProposedDone* done, absl::string_view proposer, bool frees_space) {
+                           ProposedDone* done, absl::string_view proposer, bool frees_space, int32_t host_version) {
   const std::vector<absl::string_view> views(records.begin(), records.end());
   std::unique_lock<std::mutex> lock(mutex_);
   if (down_ || retiring_) return false;
@@ -67,6 +67,7 @@ bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeo
   proposal.proposal_id = proposal_id;
   proposal.proposer = proposer;
   proposal.frees_space = frees_space;
+  proposal.host_version = host_version;
   AppendStreamProposal(proposal, views, OpenMessage(BytesOf(records) + proposer.size()));
   queue_.Appended(proposal.id);
   open_[proposal.id] = {std::move(*done), nullptr, proposal_id.has_value() && !expected_epoch.has_value()};

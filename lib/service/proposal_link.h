@@ -63,7 +63,7 @@ class ProposalLink final : public transport::ByteStreamHandler, public std::enab
   // True: `done` was taken. False: the link is down or closing, and nothing happened.
   bool Propose(absl::Span<const std::string> records, uint32_t timeout_ms, std::optional<Epoch> expected_epoch,
                const std::optional<ProposalId>& proposal_id, ProposedDone* done, absl::string_view proposer = {},
-               bool frees_space = false);
+               bool frees_space = false, int32_t host_version = 0);
   bool Read(absl::string_view query, uint32_t timeout_ms, AnswerDone* done);
 
   // Takes nothing more, and ends the stream when everything is answered.

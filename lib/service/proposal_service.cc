@@ -38,6 +38,7 @@ void HandlePropose(ServiceCore& core, const RpcRequest& request, RpcReply reply)
   submission.proposal_id = proposal.proposal_id;
   submission.may_forward = !decoded.no_forwarding;
   submission.frees_space = proposal.frees_space;
+  submission.host_version = proposal.host_version;
   submission.caller = request.principal;
   core.Submit(std::move(submission), [reply = std::move(reply)](absl::StatusOr<Proposed> result) mutable {
     result.ok() ? std::move(reply)(service::EncodeProposed(*result)) : std::move(reply)(result.status());

@@ -42,6 +42,9 @@ ServerWatch::Verdict ServerWatch::Judge(Instant now, const LeaderPoll& poll, abs
   if (!doubted_since_.has_value()) doubted_since_ = now;
   verdict.missed_election = newest->leader.epoch > *epoch_;
   verdict.mute_for = now - (own.has_value() ? std::max(*doubted_since_, own->at) : *doubted_since_);
+  const bool was_heard = own.has_value() && own->at - *doubted_since_ >= kSilenceBeforePoll;
+  verdict.may_yet_know =
+      !was_heard && verdict.mute_for < kReplacedLeaderGrace && !poll.IsOverdue(server_, kLifeSignPatience);
   verdict.witness = std::move(newest);
   return verdict;
 }

@@ -28,6 +28,7 @@ class ServerWatch {
     std::optional<LeaderPoll::Report> witness = {};
     bool missed_election = false;  // that leader's epoch is newer than any that the server is known to have seen
     absl::Duration mute_for = {};  // the time since the witness's news, or since the server's last sign of life
+    bool may_yet_know = false;     // it answers, but hasn't been heard since it could have learnt the witness's news
   };
 
   // `epoch` is that of the hint which has led to the server.

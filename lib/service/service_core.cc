@@ -26,8 +26,18 @@ constexpr absl::Duration kExpiryTick = absl::Milliseconds(20);
 // What clients that still read get to hear, beyond the grace, before their streams are cut.
 constexpr absl::Duration kFarewell = absl::Milliseconds(200);
 
-uint32_t Millis(absl::Duration timeout) {
-  return static_cast<uint32_t>(std::clamp<int64_t>(absl::ToInt64Milliseconds(timeout), 1, UINT32_MAX));
+// From this level on, every member runs release 0.5 or later.
+constexpr int16_t kClusterNameLevel = 3;
+
+// A caller hasn't asked for the addressee and the epoch that this node names, so it only hears that it may try again.
+absl::Status AsErrorOfForwarder(const absl::Status& error, bool has_named_epoch) {
+  if (absl::IsUnimplemented(error) && !DetailOf(error).has_value()) {
+    return MakeError(
+        Reason::kUnreachable, Outcome::kNotApplied,
+        absl::StrCat("the leader's address leads to no proposal service of this cluster: ", error.message()));
+  }
+  if (!has_named_epoch || ReasonOf(error) != Reason::kEpochMismatch) return error;
+  return MakeError(Reason::kLeadershipLost, OutcomeOf(error), error.message());
 }
 
 absl::Status ShuttingDown(Outcome outcome) {
@@ -44,7 +54,8 @@ ServiceCore::ServiceCore(ProposalServiceOptions options)
     : options_(std::move(options)),
       self_(options_.node->Describe().self.id),
       executor_(options_.executors->MakeSerial("quorate-serve")),
-      poll_(options_.clock, options_.group, kConnectTimeout, options_.tls),
+      poll_(options_.clock, options_.group, kConnectTimeout,
+            NewGrpcRpcClient({.connect_timeout = kConnectTimeout, .tls = options_.tls})),
       streams_(transport::NewGrpcByteStreamClient(executor_.get(), options_.tls)) {
   watch_ = options_.node->WatchLeadership([this](const Leadership& leadership) {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -222,6 +233,7 @@ void ServiceCore::ProposeHere(uint64_t id, Submission submission) {
   proposal.timeout = submission.timeout;
   proposal.id = submission.proposal_id;
   proposal.frees_space = submission.frees_space;
+  proposal.host_version = submission.host_version;
   options_.node->Propose(std::move(proposal), [self = shared_from_this(), id](absl::StatusOr<Proposed> result) {
     self->Finish(id, std::move(result));
   });
@@ -232,16 +244,22 @@ void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view 
                           const Leadership& leadership) {
   const LeaderHint hint{leadership.leader, leadership.epoch, leadership.endpoint};
   const Endpoint leader = ServiceOf(hint);
+  LearnClusterName();
   const std::shared_ptr<ProposalLink> link = leader.host.empty() ? nullptr : LinkTo(hint.id, leader);
   Watch(id, submission.timeout);
   tally.forwarded.fetch_add(submission.proposals, std::memory_order_relaxed);
-  ProposedDone done = [self = shared_from_this(), id](absl::StatusOr<Proposed> result) {
+  // A frozen leader may read this copy after its next election, and so undo a later write. A session prevents that too.
+  const bool names_epoch = !submission.expected_epoch.has_value() && !submission.proposal_id.has_value();
+  if (names_epoch) submission.expected_epoch = leadership.epoch;
+  ProposedDone done = [self = shared_from_this(), id, names_epoch](absl::StatusOr<Proposed> result) {
+    if (!result.ok()) result = AsErrorOfForwarder(result.status(), names_epoch);
     self->Finish(id, std::move(result), /*forwarded=*/true);
   };
   // On a plain connection this member is anonymous itself, and the leader may be of an earlier release.
   if (!options_.tls.has_value()) proposer = {};
-  if (link != nullptr && link->Propose(submission.records, Millis(submission.timeout), submission.expected_epoch,
-                                       submission.proposal_id, &done, proposer, submission.frees_space)) {
+  if (link != nullptr &&
+      link->Propose(submission.records, WireMillis(submission.timeout), submission.expected_epoch,
+                    submission.proposal_id, &done, proposer, submission.frees_space, submission.host_version)) {
     return;
   }
   StatusDetail detail;
@@ -251,6 +269,20 @@ void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view 
   detail.leader = LeaderHint{leadership.leader, leadership.epoch, leader};
   std::move(done)(MakeError(detail, absl::StrCat("node ", self_.value(), " can't reach the leader, node ",
                                                  leadership.leader.value(), ", to pass the proposal on")));
+}
+
+void ServiceCore::LearnClusterName() {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (ask_level_at_.is_infinite() || options_.clock->Now() < ask_level_at_) return;
+  }
+  if (!gate_.Enter()) return;
+  const QuorumDescription quorum = options_.node->Describe();
+  gate_.Leave();
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const bool is_known = quorum.level >= kClusterNameLevel;
+  ask_level_at_ = is_known ? Instant::Infinite() : options_.clock->Now() + kDialPause;
+  if (is_known) upstream_group_ = GroupInCluster(options_.group, quorum.cluster_id);
 }
 
 std::shared_ptr<ProposalLink> ServiceCore::LinkTo(NodeId id, const Endpoint& leader) {
@@ -270,7 +302,7 @@ std::shared_ptr<ProposalLink> ServiceCore::LinkTo(NodeId id, const Endpoint& lea
     if (last != nullptr) old = last->link;
     std::erase_if(upstreams_, [](const Upstream& upstream) { return upstream.link->down(); });
     // Opened under the lock, so that there is one: nothing is called back from here.
-    link = ProposalLink::Open(streams_.get(), leader, MethodOf(options_.group, "Stream"), kConnectTimeout,
+    link = ProposalLink::Open(streams_.get(), leader, MethodOf(upstream_group_, "Stream"), kConnectTimeout,
                               /*no_forwarding=*/true, &link_counters_);
     upstreams_.push_back({link, id, leader});
     next_dial_ = now + kDialPause;

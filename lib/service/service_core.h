@@ -44,6 +44,7 @@ struct Submission {
   absl::string_view caller = {};
   absl::string_view proposer = {};
   bool frees_space = false;
+  int32_t host_version = 0;
 };
 
 class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
@@ -112,6 +113,8 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   void ArmExpiry(Instant now);
   // The stream to that leader, opened if there is none. Null: it broke a moment ago, or the service ends.
   std::shared_ptr<ProposalLink> LinkTo(NodeId id, const Endpoint& leader);
+  // Lets new streams name the cluster, once the level shows that every leader knows that name.
+  void LearnClusterName();
   // Ends the proposals that wait at a leader which has been replaced (M-80).
   void LeaveReplacedLeaders();
   // With the endpoint where the leader's service is reached.
@@ -141,6 +144,8 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   Leadership leadership_;                                                // guarded by mutex_
   std::vector<Upstream> upstreams_;                                      // guarded by mutex_; the last is in use
   Instant next_dial_;                                                    // guarded by mutex_
+  std::string upstream_group_ = options_.group;                          // guarded by mutex_
+  Instant ask_level_at_;                                                 // guarded by mutex_
   std::set<std::pair<Instant, uint64_t>> watched_;                       // guarded by mutex_; deadline, id
   bool expiry_armed_ = false;                                            // guarded by mutex_
   std::map<ServiceSession*, std::shared_ptr<ServiceSession>> sessions_;  // guarded by mutex_

@@ -78,7 +78,8 @@ size_t ServiceSession::SubmitFrom(size_t first) {
     const bool fits = proposal.timeout_ms == head.timeout_ms && proposal.expected_epoch == head.expected_epoch &&
                       group.bytes + proposal.bytes <= kGroupBytesMax && head.record_count > 0 &&
                       proposal.record_count > 0 && !head.proposal_id.has_value() && !proposal.proposal_id.has_value() &&
-                      proposal.proposer == head.proposer && proposal.frees_space == head.frees_space;
+                      proposal.proposer == head.proposer && proposal.frees_space == head.frees_space &&
+                      proposal.host_version == head.host_version;
     if (next > first && !fits) break;
     const auto records = request_.RecordsOf(proposal);
     for (const absl::string_view record : records) submission.records.emplace_back(record);
@@ -94,6 +95,7 @@ size_t ServiceSession::SubmitFrom(size_t first) {
   submission.caller = principal_;
   submission.proposer = head.proposer;
   submission.frees_space = head.frees_space;
+  submission.host_version = head.host_version;
   core_->Submit(std::move(submission),
                 [self = shared_from_this(), group = std::move(group)](absl::StatusOr<Proposed> result) {
                   self->Answer(group, std::move(result));

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "quorate/transport_adapters.h"
 #include "service/call_errors.h"
 #include "service/key_router.h"
 #include "service/proposal_link.h"
@@ -17,6 +16,22 @@ class TopicClient final : public ProposalClient {
   TopicClient(std::string topic, std::unique_ptr<KeyRouter> router)
       : topic_(std::move(topic)), router_(std::move(router)) {}
   ~TopicClient() override { Close(); }
+
+  void Write(std::string /*record*/, const WriteOptions& /*options*/, WriteDone done) override {
+    if (!done) return;
+    CallBack(done, MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a topic is written with WriteByKey"));
+  }
+
+  void WriteByKey(absl::string_view key, std::string record, const WriteOptions& options, WriteDone done) override {
+    KeyCall call{.topic = topic_,
+                 .key = std::string(key),
+                 .timeout = options.timeout,
+                 .frees_space = options.frees_space,
+                 .host_version = options.host_version,
+                 .done = WithOneResult(std::move(done))};
+    call.records.push_back(std::move(record));
+    router_->Call(std::move(call));
+  }
 
   void Propose(std::string record, const ProposeOptions& options, ProposedDone done) override {
     std::vector<std::string> records;
@@ -64,14 +79,11 @@ class TopicClient final : public ProposalClient {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ProposalClient>> NewTopicClient(const ProposalClientOptions& options,
-                                                               ClusterId cluster) {
-  absl::StatusOr<std::unique_ptr<RpcClient>> rpc =
-      NewTcpRpcClient({.connect_timeout = options.connect_timeout, .tls = options.tls});
-  if (!rpc.ok()) return rpc.status();
+absl::StatusOr<std::unique_ptr<ProposalClient>> NewTopicClient(const ProposalClientOptions& options, ClusterId cluster,
+                                                               std::unique_ptr<RpcClient> rpc) {
   absl::StatusOr<std::unique_ptr<KeyRouter>> router = KeyRouter::Create({.clock = options.clock,
                                                                          .executors = options.executors,
-                                                                         .rpc = *std::move(rpc),
+                                                                         .rpc = std::move(rpc),
                                                                          .servers = options.servers,
                                                                          .cluster = cluster,
                                                                          .window = options.window,

@@ -10,11 +10,13 @@
 
 #include "absl/status/statusor.h"
 #include "quorate/proposal_client.h"
+#include "quorate/transport.h"
 
 namespace quorate::service {
 
 // The options have been checked, and have their defaults filled in. A zero `cluster` means any.
-absl::StatusOr<std::unique_ptr<ProposalClient>> NewTopicClient(const ProposalClientOptions& options, ClusterId cluster);
+absl::StatusOr<std::unique_ptr<ProposalClient>> NewTopicClient(const ProposalClientOptions& options, ClusterId cluster,
+                                                               std::unique_ptr<RpcClient> rpc);
 
 }  // namespace quorate::service
 

@@ -10,7 +10,7 @@ from kv_members import Members, Writer, steady_writer
 from nodes import IDS, require, three_nodes, wait_until
 
 OLD_LEVEL = 1
-NEW_LEVEL = 3
+NEW_LEVEL = 4
 WRITES_PER_STEP = 10
 WRITES_BEYOND_A_RISE = 400  # they take over 4 s, and a leader raises the level after 3 s
 

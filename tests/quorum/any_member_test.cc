@@ -5,6 +5,7 @@
 #include <exception>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -70,6 +71,7 @@ struct AnyMemberSettings {
   int16_t level = kQuorumLevelMax;
   uint32_t sessions_max = 100;
   bool on_disk = false;
+  int validations = 0;
   std::string invalid = "bad";
 };
 
@@ -84,6 +86,7 @@ class AnyMemberCluster : public AnyMemberSettings, public QuorumCluster {
       options.sessions_max = sessions_max;
       for (Voter& voter : options.initial_voters) voter.key.directory = DirectoryId();
       options.validate = [this](absl::string_view record) {
+        ++validations;
         if (record.empty()) throw std::runtime_error("it is empty");
         return record == invalid ? absl::InternalError("it is no number") : absl::OkStatus();
       };
@@ -190,6 +193,59 @@ TEST_CASE("M-110: a write whose answer is lost is applied once", "[quorum]") {
   CHECK(cluster.Write(2, "100").value().results.front() == "111");
 }
 
+TEST_CASE("A member's write survives the eviction of its session", "[quorum]") {
+  AnyMemberCluster cluster;
+  cluster.sessions_max = 1;
+  cluster.Found();
+  for (const int id : {1, 2, 1, 2}) CHECK(cluster.Write(id, "1").ok());
+  CHECK(cluster.At(2).machine->sum == 4);
+}
+
+TEST_CASE("Waiting writes share proposals from level 4 on, and each keeps its result and its refusal", "[quorum]") {
+  AnyMemberCluster cluster;
+  cluster.level = GENERATE(int16_t{3}, kQuorumLevelMax);
+  const int id = GENERATE(1, 2);
+  cluster.Found();
+  for (int i = 0; i < 100; ++i) REQUIRE(cluster.Write(id, "0").ok());
+  cluster.validations = 0;
+  std::set<std::string> ends;
+  for (int i = 0; i <= 40; ++i) {
+    cluster.At(id).node->Write({.records = {i == 20 ? "bad" : "1"}},
+                               [&ends, i](const absl::StatusOr<Proposed>& written) {
+                                 CHECK(written.ok() == (i != 20));
+                                 ends.insert(written.ok() ? written->results.at(0) : VerdictOn(written.status()));
+                               });
+  }
+  REQUIRE(cluster.Await([&] { return ends.size() == 41; }));
+  CHECK(cluster.At(id).machine->sum == 40);
+  CHECK_THAT(*ends.rbegin(), Contains("invalid_argument not_applied"));
+  // Only a shared proposal is judged again, in its parts.
+  CHECK((cluster.validations > 41) == (cluster.level > 3));
+}
+
+TEST_CASE("A write repeats a leader's refusal, and ends as not applied", "[quorum]") {
+  AnyMemberCluster cluster;
+  cluster.adjust = [adjust = cluster.adjust](QuorumOptions& options) {
+    adjust(options);
+    options.pending_bytes_max = 8u << 20;
+  };
+  cluster.Found();
+  const int id = GENERATE(1, 2);
+  REQUIRE(cluster.Write(id, "1").ok());
+  for (const int voter : {1, 2, 3}) cluster.At(voter).threads.Keep("quorate-log");
+  for (int i = 0; i < 8; ++i) cluster.At(1).node->Propose({.records = {std::string((1u << 20) - 5, '0')}}, nullptr);
+  const auto refused = cluster.Finish<absl::StatusOr<Proposed>>(
+      [&](auto done) { cluster.At(id).node->Write({.records = {"10"}, .timeout = absl::Milliseconds(100)}, done); });
+  CHECK_THAT(VerdictOn(refused.status()), Contains("deadline_exceeded not_applied"));
+  // The leader's own write waits for its log, and so meets no refusal.
+  if (id == 2) CHECK_THAT(VerdictOn(refused.status()), Contains("is full"));
+  const auto written = cluster.Write(id, "100", [&] {
+    cluster.Pass(absl::Milliseconds(50));
+    for (const int voter : {1, 2, 3}) cluster.At(voter).threads.LetGo();
+  });
+  CHECK(written.value_or(Proposed()).results == std::vector<std::string>{"101"});
+}
+
 TEST_CASE("M-111: validate refuses a record whichever way it comes, and a late copy stays refused", "[quorum]") {
   AnyMemberCluster cluster;
   cluster.invalid = "7";
@@ -221,6 +277,7 @@ TEST_CASE("An orderly stop completes the writes under way", "[quorum]") {
   cluster.Found();
   const int id = GENERATE(1, 2);
   REQUIRE(cluster.Write(id, "1").ok());
+  cluster.At(id).node->Write({.records = {"1"}}, nullptr);  // the next one waits behind it
   CHECK(cluster.Write(id, "1", [&] { cluster.At(id).node->ShutdownAsync(absl::Seconds(1), nullptr); }).ok());
   CHECK_THAT(VerdictOn(cluster.Write(id, "1").status()), Contains("shutting_down not_applied"));
 }

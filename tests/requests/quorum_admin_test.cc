@@ -199,5 +199,31 @@ TEST_CASE("M-80: QuorumAdmin takes its requests away from a replaced leader", "[
   CHECK(OutcomeOf(responses[requests::kTransferLeadership].status()) == Outcome::kUnknown);
 }
 
+TEST_CASE("A request that QuorumAdmin passes on names its cluster and its epoch", "[requests]") {
+  testing::ManualClock clock;
+  testing::ManualExecutor executor(&clock);
+  const auto network = InProcessNetwork::Create(&executor, &clock);
+  const Endpoint here{"", "follower", 1}, there{"", "leader", 1};
+  const auto own_port = network->MakeRpcServer(here);
+  const auto other_port = network->MakeRpcServer(there);
+  testing::IdleNode follower, addressee;
+  follower.level = kQuorumLevelMax;
+  follower.Learn({Epoch(1), NodeId(1), there});
+  addressee.id = NodeId(1);
+  const bool is_stranger = GENERATE(false, true);
+  if (is_stranger) addressee.cluster = ClusterId(Uuid(7, 7));
+  addressee.Learn({Epoch(is_stranger ? 1 : 2), NodeId(1), there});
+  const auto own =
+      QuorumAdmin::Create({.node = &follower, .listener = own_port.get(), .rpc = network->MakeRpcClient()});
+  const auto other =
+      QuorumAdmin::Create({.node = &addressee, .listener = other_port.get(), .rpc = network->MakeRpcClient()});
+  absl::Status refusal;
+  const auto client = network->MakeRpcClient();
+  client->Call(here, requests::kTransferLeadership, requests::EncodeTransferLeadership({}), absl::Minutes(1),
+               [&](const absl::StatusOr<std::string>& response) { refusal = response.status(); });
+  executor.RunUntilIdle();
+  CHECK(absl::StrContains(refusal.message(), is_stranger ? "is for another node" : "is in epoch 2"));
+}
+
 }  // namespace
 }  // namespace quorate

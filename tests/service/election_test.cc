@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/succession.h"
+#include "quorate/blocking.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "service/proposal_cluster.h"
@@ -57,6 +58,9 @@ class Scripted final : public testing::IdleNode {
       detail.leader = LeaderHint{view.leader, view.epoch, view.leader_endpoint};
       return std::move(done)(MakeError(detail, "this member doesn't lead"));
     }
+    if (proposal.expected_epoch.value_or(view.epoch) != view.epoch)
+      return std::move(done)(MakeError(Reason::kEpochMismatch, Outcome::kNotApplied, "another epoch"));
+    in_session = proposal.id.has_value();
     const Proposed result{Offset(1), view.epoch, std::move(proposal.records)};
     records += static_cast<int>(result.results.size());
     Respond([result, done = std::move(done)]() mutable { std::move(done)(result); });
@@ -74,12 +78,14 @@ class Scripted final : public testing::IdleNode {
     REQUIRE(testing::WaitUntil(has_all, kCallTimeout));
   }
   void Release() {
+    holds = false;
     const std::lock_guard<std::mutex> lock(held_mutex_);
     for (Task& respond : std::exchange(held_, {})) std::move(respond)();
   }
 
   std::atomic<bool> holds = false;
   std::atomic<int> records = 0;
+  std::atomic<bool> in_session = false;  // the last proposal
 
  private:
   void Respond(Task respond) {
@@ -157,6 +163,26 @@ TEST_CASE("M-80: repeatable calls go to the successor without a grace") {
   CHECK(trio.second.records == std::ssize(trio.clients));
 }
 
+TEST_CASE("M-80: a default client's Write leaves a frozen leader, and refuses to block in a callback") {
+  Trio trio(Asked::kIsMute);
+  trio.Connect({});
+  ProposalClient& client = *trio.clients.front();
+  REQUIRE(client.Write("a", {.timeout = kCallTimeout}).value_or("") == "a");
+  trio.first.holds = true;
+  absl::Status nested;
+  const auto written = Await<absl::StatusOr<std::string>>([&](auto done) {
+    client.Write("b", {.timeout = kCallTimeout}, [&, done](const absl::StatusOr<std::string>& result) {
+      nested = client.Write("c").status();
+      done(result);
+    });
+    trio.first.AwaitHeld(1);
+    trio.Elect();
+  });
+  CHECK(written.value_or("") == "b");
+  CHECK(ReasonOf(nested) == Reason::kRefused);
+  CHECK(ReasonOf(client.WriteByKey("key", "d").status()) == Reason::kInvalidArgument);
+}
+
 TEST_CASE("M-80: a follower gives a session's forwarded proposal back without a grace") {
   Trio trio(Asked::kResponds);
   trio.Connect({.servers = {trio.witness.endpoint()}, .forwarding = true, .exactly_once = true});
@@ -209,6 +235,27 @@ TEST_CASE("M-80: calls stay with a slow leader, and with a former one that lives
     trio->CheckCommittedIn(1);
     for (const auto& client : trio->clients) CHECK(client->counters().retries == 0);
   }
+}
+
+TEST_CASE("A forwarded proposal reaches only the cluster and the epoch that its forwarder knows") {
+  Trio trio(Asked::kResponds);
+  SECTION("the leader was elected again") { trio.first.Follow(trio.first, 3); }
+  SECTION("its address belongs to another cluster") {
+    trio.witness.cluster = ClusterId(Uuid(7, 7));
+    trio.witness.level = kQuorumLevelMax;
+  }
+  const auto client = ProposalClient::Create({.servers = {trio.witness.endpoint()}, .forwarding = true}).value();
+  client->Propose("late", {.timeout = kCallTimeout}, trio.answers.Next());
+  REQUIRE(testing::WaitUntil([&] { return client->counters().retries > 1 || trio.answers.come() > 0; }, kCallTimeout));
+  CHECK(trio.answers.come() == 0);
+  CHECK(trio.first.records == 0);
+}
+
+TEST_CASE("A forwarded idempotent proposal has an id, which keeps a late copy from applying") {
+  Trio trio(Asked::kResponds);
+  trio.Connect({.servers = {trio.witness.endpoint()}, .forwarding = true});
+  REQUIRE(ProposeAndWait(*trio.clients.front(), "x", {.timeout = kCallTimeout, .idempotent = true}).ok());
+  CHECK(trio.first.in_session);
 }
 
 TEST_CASE("A client whose stream stalls stays with the leader that the members name") {

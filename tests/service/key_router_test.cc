@@ -25,7 +25,10 @@ struct Servers final : RpcClient {
   void Call(const Endpoint& to, absl::string_view /*method*/, std::string payload, absl::Duration /*timeout*/,
             RpcReply done) override {
     ++requests;
-    if (!frozen.contains(to.port)) std::move(done)(Respond(to.port, service::DecodeKeyRequest(payload).value()));
+    const KeyRequest request = service::DecodeKeyRequest(payload).value();
+    const int server = are_swapped && to.port < 3 ? 3 - to.port : to.port;
+    if (request.kind == KeyRequest::Kind::kQuery) return queried.push_back(server);
+    if (!frozen.contains(server)) std::move(done)(Respond(server, request));
   }
 
   absl::StatusOr<std::string> Respond(int server, const KeyRequest& request) {
@@ -36,6 +39,7 @@ struct Servers final : RpcClient {
     if (NodeId(server) != leader.id) return MakeError({Reason::kNotLeader, Outcome::kNotApplied, leader}, "scripted");
     if (request.proposal.records.empty()) return service::EncodeProposed(Proposed{Offset(++sessions), leader.epoch});
     ids.push_back(*request.proposal.id);
+    time_left = request.proposal.timeout;
     if (errors.empty()) return service::EncodeProposed(Proposed{Offset(9), leader.epoch, request.proposal.records});
     absl::Status error = errors.front();
     errors.pop_front();
@@ -53,6 +57,9 @@ struct Servers final : RpcClient {
   std::deque<absl::Status> errors;  // for the next writes that reach the leader
   bool recreates = false;           // the topic, along with such an error
   std::vector<ProposalId> ids;      // of those writes
+  absl::Duration time_left;         // of the last one
+  std::vector<int> queried;         // no query ever ends
+  bool are_swapped = false;         // the addresses of servers 1 and 2
   int sessions = 0;
   int requests = 0;
 };
@@ -155,6 +162,38 @@ TEST_CASE_METHOD(Routed, "A router finds a partition despite poor routes", "[key
     servers->routes.version.second = Offset(5);
   }
   CHECK(Write().ok());
+}
+
+TEST_CASE_METHOD(Routed, "A router follows two instances that have swapped their addresses", "[key_router]") {
+  REQUIRE(Write().ok());
+  servers->are_swapped = true;
+  std::swap(servers->routes.hosts[NodeId(1)], servers->routes.hosts[NodeId(2)]);
+  CHECK(Write().ok());
+}
+
+TEST_CASE_METHOD(Routed, "A refused write by key backs off, and names its remaining time", "[key_router]") {
+  servers->errors.assign(1000, Refusal(Reason::kOverloaded));
+  CHECK(ReasonOf(Write()) == Reason::kDeadlineExceeded);
+  CHECK(OutcomeOf(*result) == Outcome::kNotApplied);
+  CHECK(servers->ids.size() < 20);
+  CHECK(servers->time_left > absl::Seconds(4));
+  CHECK(servers->time_left < absl::Seconds(6));
+}
+
+TEST_CASE_METHOD(Routed, "A query stays on a replica that has handed over, for as long as it lives", "[key_router]") {
+  router->Call({.topic = "carts",
+                .is_query = true,
+                .records = {"slow"},
+                .timeout = absl::Minutes(1),
+                .done = [](const Written&) {}});
+  executor.RunFor(absl::Seconds(1));
+  servers->leader = {NodeId(2), Epoch(2)};
+  REQUIRE(Write().ok());
+  executor.RunFor(absl::Seconds(5));
+  CHECK(servers->queried == std::vector{1});
+  servers->frozen = {1};
+  executor.RunFor(absl::Seconds(2));
+  CHECK((servers->queried == std::vector{1, 2}));
 }
 
 TEST_CASE_METHOD(Routed, "A failed write by key says whether it may still apply", "[key_router]") {

@@ -76,6 +76,23 @@ TEST_CASE("Thousands at once are each answered once, with their own result, in f
   CHECK(counters.messages_in < kCount);
 }
 
+TEST_CASE("A client's writes share proposals, and take their host version to the leader") {
+  ProposalCluster cluster;
+  REQUIRE(testing::WaitUntil([&] { return cluster.member(cluster.Leader()).node->Describe().level == kQuorumLevelMax; },
+                             absl::Seconds(60)));
+  for (const ProposalMode mode : {ProposalMode::kStream, ProposalMode::kUnary}) {
+    Answers<std::string> answers;
+    const auto client = cluster.Client(mode, {cluster.endpoint(cluster.AFollower())}, /*forwarding=*/true);
+    for (int i = 0; i < 500; ++i) client->Write(absl::StrCat(i), {absl::Seconds(60)}, answers.Next());
+    const auto all = answers.Wait();
+    for (size_t i = 0; i < 500; ++i) CHECK(absl::EndsWith(all.at(i).value_or(""), absl::StrCat(":", i)));
+    CHECK(client->counters().sent - client->counters().retries < 500);
+    const absl::Status refused = client->Write("x", {.timeout = absl::Seconds(60), .host_version = 7}).status();
+    CHECK(absl::StrContains(refused.message(), "records of version 7"));
+  }
+  CHECK(!ProposalClient::Create({.servers = cluster.endpoints(), .sasl = SaslOptions{.username = "alice"}}).ok());
+}
+
 TEST_CASE("The records of one proposal stand together, and have a result each") {
   ProposalCluster cluster;
   for (const ProposalMode mode : {ProposalMode::kStream, ProposalMode::kUnary}) {

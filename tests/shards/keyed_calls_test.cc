@@ -206,6 +206,8 @@ TEST_CASE_METHOD(Counters, "A bad call by key costs only that call", "[keyed_cal
   ClusterMember& member = Open(std::move(options));
 
   CHECK_THAT(Shown(member.Write("counts", "a", "", {kPatience})), Contains("the record is empty"));
+  const KeyedWriteOptions too_new{.timeout = kPatience, .host_version = 7};
+  CHECK(ReasonOf(member.Write("counts", "a", "a", too_new).status()) == Reason::kUnsupportedVersion);
   CHECK(absl::IsNotFound(member.Query("counts", "a", "a", kPatience).status()));
   CHECK_THAT(Shown(member.Query("counts", "a", "throw", kPatience)), Contains("a bad question"));
   CHECK_THAT(Shown(member.Query("mute", "a", "a", kPatience)), Contains("answers no queries"));
@@ -286,7 +288,8 @@ TEST_CASE("A TestCluster runs state machines beside Kafka's topics", "[keyed_cal
 }
 
 TEST_CASE("A client's calls by key need READ or WRITE on the topic", "[keyed_calls]") {
-  TestClusterOptions options{.nodes = 2, .security_protocol = SecurityProtocol::kSsl};
+  TestClusterOptions options{.nodes = 2,
+                             .security_protocol = GENERATE(SecurityProtocol::kSsl, SecurityProtocol::kSaslPlaintext)};
   options.state_machines["counts"] = MakeCounts;
   const auto cluster = TestCluster::Create(options).value();
   RequireOk(cluster->CreateTopic({.name = "counts", .partitions = 1, .replication_factor = 1}));
@@ -301,13 +304,14 @@ TEST_CASE("A client's calls by key need READ or WRITE on the topic", "[keyed_cal
                                  .principal = "User:" + user,
                                  .operation = operation}})
                   .status());
-    return ProposalClient::Create({.servers = {server}, .tls = cluster->AddUser(user).value().tls, .topic = "counts"})
+    const ClientSecurity login = cluster->AddUser(user).value();
+    return ProposalClient::Create({.servers = {server}, .tls = login.tls, .topic = "counts", .sasl = login.sasl})
         .value();
   };
   const auto reader = client_with("reader", AclOperation::kRead);
   const auto writer = client_with("writer", AclOperation::kWrite);
   const auto stranger = client_with("stranger", AclOperation::kCreate);
-  CHECK(Soon([&] { return WriteFrom(*writer, "a").ok(); }));
+  CHECK(Soon([&] { return writer->WriteByKey("a", "a", {kPatience}).ok(); }));
   for (const Reply& refused : {WriteFrom(*reader, "a"), ReadFrom(*writer, "a"), ReadFrom(*stranger, "a")}) {
     CHECK(KafkaErrorOf(refused.status()) == kafka_errors::kTopicAuthorizationFailed);
   }

@@ -32,6 +32,8 @@ class IdleNode : public QuorumNode {
     const std::lock_guard<std::mutex> lock(mutex_);
     QuorumDescription description;
     description.self.id = id;
+    description.cluster_id = cluster;
+    description.level = level;
     description.epoch = leadership_.epoch;
     description.leader = leadership_.leader;
     description.leader_endpoint = leadership_.endpoint;
@@ -50,6 +52,8 @@ class IdleNode : public QuorumNode {
   void ShutdownAsync(absl::Duration, absl::AnyInvocable<void(absl::Status) &&>) override {}
 
   NodeId id = kNoNode;
+  ClusterId cluster;
+  int16_t level = 0;
 
  private:
   mutable std::mutex mutex_;  // guards the members below

@@ -1,0 +1,33 @@
+// File: quorate/write_options.h
+//
+// The options of Write, which applies a record exactly once. QuorumMember, ClusterMember and ProposalClient share them.
+//
+//   member->Write("delete old rows", {.timeout = absl::Seconds(30), .frees_space = true});
+#ifndef QUORATE_WRITE_OPTIONS_H_
+#define QUORATE_WRITE_OPTIONS_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "quorate/language.h"
+
+namespace quorate {
+
+struct WriteOptions {
+  absl::Duration timeout = absl::Seconds(5);  // over all attempts; positive and finite
+  // The record makes the state smaller, so it may use QuorumOptions::disk_reserve_bytes.
+  bool frees_space = false;
+  // Above 0: the write fails with kUnsupportedVersion unless the programs of all voters can read records of that
+  // version (quorate/host_version.h). A ClusterMember and a ProposalClient need quorum level 4 for it.
+  int32_t host_version = 0;
+};
+
+// Gets what Apply left as the record's result. After an error, OutcomeOf says whether the record may still take effect.
+using WriteDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
+
+}  // namespace quorate
+
+#endif  // QUORATE_WRITE_OPTIONS_H_
