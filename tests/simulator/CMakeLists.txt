@@ -1,10 +1,11 @@
 # The library with hooks and seeded bugs in it.
 quorate_simulated(quorate_simulated ROOMS raft storage transport quorum DEPENDS quorate::system)
+quorate_simulated(quorate_clients_simulated PARTS_OF member DEPENDS quorate_simulated $<$<BOOL:${QUORATE_QUICK}>:quorate::member>)
 
 # Of the simulator itself only the hooks differ. The rest comes from its archive, without the rooms that the target brings.
-add_executable(quorate-sim batch.cc cover.cc disasters.cc main.cc mutants.cc replay.cc sections.cc supervised_quorum.cc tally.cc
+add_executable(quorate-sim batch.cc cover.cc disasters.cc main.cc mutants.cc remote_callers.cc replay.cc sections.cc supervised_quorum.cc tally.cc
   forgotten_vote.cc full_disks.cc member_changes.cc restores.cc slow_members.cc writers.cc ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
-target_link_libraries(quorate-sim PRIVATE $<TARGET_FILE:quorate_testing> quorate_simulated quorate_flags quorate_build_flags)
+target_link_libraries(quorate-sim PRIVATE $<TARGET_FILE:quorate_testing> quorate_clients_simulated quorate_simulated quorate_flags quorate_build_flags)
 add_dependencies(quorate-sim quorate_testing)
 quorate_optimize_lightly(quorate-sim)
 

@@ -89,6 +89,11 @@ const std::vector<Mutant>& Mutants() {
       {"W-02", "a write that got no answer is called not applied", "I-110"},
       {"W-03", "a write returns before its own member has applied it", "I-110"},
       {"W-04", "a leader stamps records by its own clock alone", "I-111"},
+      {"W-65", "a write in doubt enters the next session", "I-110"},
+      {"W-66", "a gathered proposal in doubt is split", "I-110"},
+      {"W-67", "an inquiry lets a late copy of its proposal apply", ""},
+      {"W-68", "the router takes one refusal for that of all attempts", "I-110"},
+      {"W-69", "the client forgets an attempt that got no answer", "I-110"},
       {"F-D09", "a failed sync is taken for a success", ""},
       {"F-D09b", "a failed write counts as one that is on the disk", ""},
   };

@@ -11,7 +11,9 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "quorate/status.h"
+#include "simulator/remote_callers.h"
 #include "simulator/supervised_quorum.h"
 #include "testing/simulator/hooks.h"
 
@@ -19,6 +21,7 @@ namespace quorate::testing::simulator {
 namespace {
 
 constexpr int kFaultsPerWritersRun = 4;
+constexpr int kRemoteClients = 3;  // one of each RemoteCallers::Kind
 constexpr absl::Duration kWritersRecoveryMax = absl::Seconds(90);
 
 Deployment DrawWritersDeployment(Random& random) {
@@ -69,11 +72,16 @@ class WritersRun {
     const uint32_t sessions_max = Below(4) == 0 ? 2 : QuorumOptions().sessions_max;
     quorum_.At(1 + Below(all_ - 1)).machine.JumpWall((Below(3) - 1) * absl::Hours(24 * 1'000));
     for (int i = 0; i < all_; ++i) Prepare(i, sessions_max);
+    remote_.query = [this](int index) { return absl::StrCat(counters_[index].count); };
+    for (int i = 0; i < kRemoteClients; ++i) RenewClient(i);
     Call();
+    CallRemotely();
     ExpectAllToServe();
     for (int n = 0; n < kFaultsPerWritersRun && Fine(); ++n) Disturb();
     quorum_.network().Heal();
     ExpectAllToServe();
+    clients_served_.clear();
+    Expect("every client writes", [&] { return std::ssize(clients_served_) == kRemoteClients; });
     ExpectEqualDigests();
     is_calling_ = false;
     Expect("every call has ended", [&] { return open_calls_ == 0; });
@@ -101,12 +109,14 @@ class WritersRun {
   void Prepare(int index, uint32_t sessions_max) {
     PlaceCounter& counter = counters_[index];
     counter.on_record = [this](size_t place, const CommittedRecord& record) { CheckRecord(place, record); };
-    quorum_.At(index).adjust = [&counter, sessions_max](QuorumOptions& options, QuorumDependencies& dependencies) {
+    quorum_.At(index).adjust = [this, &counter, sessions_max](QuorumOptions& options,
+                                                              QuorumDependencies& dependencies) {
       counter.count = 0;
       dependencies.state_machine = &counter;
       options.sessions_max = sessions_max;
-      options.validate = [](absl::string_view record) {
-        return record == "bad" ? absl::InvalidArgumentError("bad") : absl::OkStatus();
+      // Leaders of different versions may disagree about a record, so one attempt can pass and the next fail.
+      options.validate = [this](absl::string_view record) {
+        return record == "bad" || Below(12) == 0 ? absl::InvalidArgumentError("bad") : absl::OkStatus();
       };
       options.digest = [&counter] { return absl::StrCat(counter.count); };
     };
@@ -132,42 +142,88 @@ class WritersRun {
   void Call() {
     scheduler_.After(UpTo(120), EventKind::kClient, Scheduler::kNobody, [this] { Call(); });
     const int index = Below(all_);
-    for (int left = 1 + Below(3); left > 0 && is_calling_ && Running(index) != nullptr; --left) {
+    for (int left = 1 + Below(5); left > 0 && is_calling_ && Running(index) != nullptr; --left) {
       ++open_calls_;
       ++result_.calls;
       Below(3) == 0 ? Read(index) : Write(index);
     }
   }
 
-  void Write(int index) {
-    const std::string record = Below(20) == 0 ? "bad" : absl::StrCat(result_.calls);
-    const Proposal proposal{.records = {record}, .timeout = UpTo(Below(4) == 0 ? 100 : 5'000)};
-    Running(index)->Write(proposal, [this, index, record, floor = seen_](const absl::StatusOr<Proposed>& written) {
-      --open_calls_;
-      const size_t place = places_.contains(record) ? places_[record] : 0;
-      if (!written.ok()) {
-        if (OutcomeOf(written.status()) == Outcome::kUnknown) return;
-        refused_.insert(record);
-        return Require(place == 0, "write ", record, " is applied, and its caller hears: ", written.status().message());
+  void RenewClient(int index) { clients_[index] = remote_.MakeClient(static_cast<RemoteCallers::Kind>(index)); }
+
+  void CallRemotely() {
+    scheduler_.After(UpTo(160), EventKind::kClient, Scheduler::kNobody, [this] { CallRemotely(); });
+    const int index = Below(kRemoteClients);
+    if (Below(40) == 0) RenewClient(index);
+    ProposalClient& client = *clients_[index];
+    const bool is_by_key = static_cast<RemoteCallers::Kind>(index) == RemoteCallers::Kind::kByKey;
+    for (int left = 1 + Below(8); left > 0 && is_calling_; --left) {
+      ++open_calls_;
+      ++result_.calls;
+      const absl::Duration timeout = DrawTimeout();
+      if (Below(5) == 0) {
+        const auto done = [this, floor = seen_](const absl::StatusOr<ReadAnswer>& read) {
+          EndRead(floor, read.ok() ? std::optional<size_t>(std::stoul(read->answer)) : std::nullopt);
+        };
+        is_by_key ? client.ReadByKey("key", "count", timeout, done) : client.Read("count", timeout, done);
+        continue;
       }
-      ++result_.succeeded;
-      Require(place > floor && written->results == std::vector{absl::StrCat(place)}, "write ", record,
-              " began after place ", floor, ", has place ", place, ", and returns ", written->results.front());
-      Require(counters_[index].count >= place, "write ", record, " returns before node ", index, " has applied it");
-      seen_ = std::max(seen_, place);
+      const std::string record = DrawRecord();
+      const auto done = [this, index, record, floor = seen_,
+                         due = scheduler_.now() + timeout](const absl::StatusOr<std::string>& written) {
+        Require(scheduler_.now() - due < absl::Milliseconds(100), "write ", record, " outlasts its deadline");
+        EndWrite(record, floor, written);
+        if (written.ok()) clients_served_.insert(index);
+      };
+      is_by_key ? client.WriteByKey("key", record, {timeout}, done) : client.Write(record, {timeout}, done);
+    }
+  }
+
+  std::string DrawRecord() { return Below(20) == 0 ? "bad" : absl::StrCat(result_.calls); }
+  absl::Duration DrawTimeout() { return UpTo(Below(4) == 0 ? 100 : 5'000); }
+
+  void Write(int index) {
+    const std::string record = DrawRecord();
+    const Proposal proposal{.records = {record}, .timeout = DrawTimeout()};
+    Running(index)->Write(proposal, [this, index, record, floor = seen_](const absl::StatusOr<Proposed>& written) {
+      if (!written.ok()) return EndWrite(record, floor, written.status());
+      EndWrite(record, floor, absl::StrJoin(written->results, ","));
+      Require(counters_[index].count >= PlaceOf(record), "write ", record, " returns before node ", index,
+              " has applied it");
       have_written_.insert(index);
     });
   }
 
   void Read(int index) {
     Running(index)->ReadBarrier(UpTo(3'000), [this, index, floor = seen_](const absl::StatusOr<Offset>& barrier) {
-      --open_calls_;
-      if (!barrier.ok()) return;
-      ++result_.succeeded;
-      const size_t count = counters_[index].count;
-      Require(count >= floor, "a read at node ", index, " began after place ", floor, ", and sees ", count);
-      seen_ = std::max(seen_, count);
+      EndRead(floor, barrier.ok() ? std::optional(counters_[index].count) : std::nullopt);
     });
+  }
+
+  // ---- The history. `floor` is the highest place that a call had seen when this one began. ----
+
+  size_t PlaceOf(const std::string& record) { return places_.contains(record) ? places_[record] : 0; }
+
+  void EndWrite(const std::string& record, size_t floor, const absl::StatusOr<std::string>& written) {
+    --open_calls_;
+    const size_t place = PlaceOf(record);
+    if (!written.ok()) {
+      if (OutcomeOf(written.status()) == Outcome::kUnknown) return;
+      refused_.insert(record);
+      return Require(place == 0, "write ", record, " is applied, and its caller hears: ", written.status().message());
+    }
+    ++result_.succeeded;
+    Require(place > floor && *written == absl::StrCat(place), "write ", record, " began after place ", floor,
+            ", has place ", place, ", and returns ", *written);
+    seen_ = std::max(seen_, place);
+  }
+
+  void EndRead(size_t floor, std::optional<size_t> count) {
+    --open_calls_;
+    if (!count.has_value()) return;
+    ++result_.succeeded;
+    Require(*count >= floor, "a read began after place ", floor, ", and sees ", *count);
+    seen_ = std::max(seen_, *count);
   }
 
   void CheckRecord(size_t place, const CommittedRecord& record) {
@@ -215,6 +271,7 @@ class WritersRun {
         quorum_.network().Cut(index, other, cut && (ways & 1) != 0);
         quorum_.network().Cut(other, index, cut && (ways & 2) != 0);
       }
+      remote_.cut_off = cut && Below(2) == 0 ? index : -1;
       if (cut) RunFor(UpTo(1'500));
     }
     Count(FaultKind::kIsolate);
@@ -332,7 +389,11 @@ class WritersRun {
   std::set<int> have_written_;
   int open_calls_ = 0;
   bool is_calling_ = true;
-  SupervisedQuorum quorum_;  // last: its processes complete their calls when they end
+  std::set<int> clients_served_;
+  RemoteCallers remote_{&scheduler_, &quorum_, deployment_, Xoshiro(random_.Next())};
+  // These two are last, because they complete their calls when they end.
+  SupervisedQuorum quorum_;
+  std::map<int, std::unique_ptr<ProposalClient>> clients_;
 };
 
 }  // namespace
