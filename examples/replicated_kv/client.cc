@@ -19,8 +19,7 @@ constexpr absl::Duration kTimeout = absl::Seconds(60);
 absl::StatusOr<Client> Client::Connect(const std::string& members) {
   auto voters = q::ParseMembers(members);
   if (!voters.ok()) return voters.status();
-  // "append" isn't idempotent. With exactly_once, the client can still retry it after a leader dies.
-  q::ProposalClientOptions options{.exactly_once = true};
+  q::ProposalClientOptions options;
   for (const q::Voter& voter : *voters) options.servers.push_back(voter.endpoints[0]);
   auto proposals = q::ProposalClient::Create(std::move(options));
   if (!proposals.ok()) return proposals.status();
@@ -47,10 +46,8 @@ absl::StatusOr<std::string> Client::Run(const std::string& request) {
     if (!read.ok()) return read.status();
     return read->answer;
   }
-  const auto written = q::Await<absl::StatusOr<q::Proposed>>(
-      [&](auto done) { proposals_->Propose(request, {.timeout = kTimeout}, std::move(done)); });
-  if (!written.ok()) return written.status();
-  return written->results[0];
+  // "append" isn't idempotent, and Write applies it once even if a leader dies.
+  return proposals_->Write(request, {.timeout = kTimeout});
 }
 
 absl::StatusOr<std::string> Client::Call(const std::string& id, const char* method) {

@@ -44,10 +44,7 @@ absl::StatusOr<std::string> RunLine(q::ProposalClient& client, const std::vector
     if (!read.ok()) return read.status();
     return read->answer;
   }
-  const auto written = q::Await<absl::StatusOr<q::Proposed>>(
-      [&](auto done) { client.Propose(line, {.timeout = kTimeout}, std::move(done)); });
-  if (!written.ok()) return written.status();
-  return written->results[0];
+  return client.Write(line, {.timeout = kTimeout});
 }
 
 }  // namespace
@@ -57,7 +54,7 @@ absl::Status RunClient(const std::string& members) {
   if (!voters.ok()) return voters.status();
   std::vector<q::Endpoint> servers;
   for (const q::Voter& voter : *voters) servers.push_back(voter.endpoints[0]);
-  const auto client = q::ProposalClient::Create({.servers = servers, .exactly_once = true});
+  const auto client = q::ProposalClient::Create({.servers = servers});
   if (!client.ok()) return client.status();
   for (std::string line; std::getline(std::cin, line);) {
     absl::StripAsciiWhitespace(&line);

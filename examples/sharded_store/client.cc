@@ -17,11 +17,7 @@ absl::StatusOr<std::string> Call(quorate::ProposalClient& client, const std::str
     if (!read.ok()) return read.status();
     return read->answer;
   }
-  const quorate::ProposeOptions options{.timeout = timeout, .key = key};
-  const auto written = quorate::Await<absl::StatusOr<quorate::Proposed>>(
-      [&](auto done) { client.Propose(line, options, std::move(done)); });
-  if (!written.ok()) return written.status();
-  return written->results.front();
+  return client.WriteByKey(key, line, {.timeout = timeout});
 }
 
 absl::Status Run(const std::string& list) {
