@@ -364,8 +364,8 @@ void Engine::Write(Proposal proposal, ProposalDone done) {
 
 // The event that the queue waits for brings its own flush. A host must hear of each call, because it counts the memory.
 void Engine::SkipFlushIfOnlyQueued() {
-  if (context_.tenancy != nullptr || !context_.runs() || calls_.IsBatchDue() || any_member_.IsWriteDue()) return;
-  if (!calls_.proposals().has_queued() && !any_member_.has_writes()) return;
+  if (context_.tenancy != nullptr || !context_.runs() || any_member_.IsWriteDue()) return;
+  if (calls_.proposals().has_queued() ? !calls_.AwaitsLog() : !any_member_.has_writes()) return;
   if (timer_armed_for_ <= std::min(calls_.NextDeadline(), any_member_.NextDeadline()) && !HaltIfBroken())
     context_.strand.SkipFlush();
 }
