@@ -59,7 +59,8 @@ absl::Status Show(Client& client, const std::string& request, const std::string&
   return *answer == expected ? absl::OkStatus() : absl::InternalError("expected " + expected);
 }
 
-// Probes a member until it is ready, as an orchestrator does before it touches the next one.
+// Probes a member until it is ready, and so has its copy. An orchestrator waits for /health/in-sync or
+// WaitUntilInSync instead, which also notice if another member has failed meanwhile.
 absl::Status AwaitReady(Client& client, const std::string& id) {
   const q::Instant deadline = q::SystemClock()->Now() + absl::Seconds(60);
   while (true) {

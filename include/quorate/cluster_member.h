@@ -125,13 +125,16 @@ class ClusterMember {
   // returned, and once a hand-over has begun. Work that takes time must still check Shard::HoldsLease. Doesn't block.
   [[nodiscard]] virtual ShardPtr ShardFor(absl::string_view topic, absl::string_view key) const = 0;
 
-  // What is wrong with this instance's topics and shards. CheckHealth covers the whole cluster.
+  // All that is wrong with this instance, worst first. CheckHealth covers the whole cluster.
   [[nodiscard]] virtual std::vector<HealthProblem> Problems() const = 0;
 
   // ---- These block. Don't call them from a data plane, or from a callback of the node.
 
   // Waits until the instance may get partitions, and its topics exist. The error says what it still waits for.
   virtual absl::Status WaitUntilReady(absl::Duration timeout) = 0;
+  // Waits until any one instance may stop or lose its disk, as Node::WaitUntilInSync does. Wait for this, and not for
+  // WaitUntilReady, before you restart or replace the next one.
+  absl::Status WaitUntilInSync(absl::Duration timeout);
   // Hands the partitions over, and stops, as Node::Shutdown does. The cluster then forgets a worker.
   // If a data plane's call hangs beyond the deadline, kDeadlineExceeded names it. The call runs on, OnLost follows it,
   // and the directory stays locked. The destructor waits for all that, so end the process with std::_Exit instead.

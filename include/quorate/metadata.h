@@ -72,7 +72,7 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   8: topics of an application's data plane
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 11;
+inline constexpr int16_t kQuorateVersionMax = 12;
 // The first level whose records, messages and disk formats release 0.2 can't read.
 inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;

@@ -220,6 +220,13 @@ class Node {
   // What the listeners are bound to, with real ports (empty before Start and after Shutdown), and what others are told.
   [[nodiscard]] virtual std::vector<Endpoint> bound_endpoints() const = 0;
   [[nodiscard]] virtual std::vector<Endpoint> advertised_endpoints() const = 0;
+
+  // Blocks until any one node may stop or lose its disk (docs/manual/monitoring.md). Wait for this, on any node, before
+  // you restart or replace the next one. A timeout of zero checks once, as /health/in-sync does. A check that is under
+  // way at the timeout ends first, which takes some seconds beside a silent broker.
+  virtual absl::Status WaitUntilInSync(absl::Duration /*timeout*/) {
+    return absl::UnimplementedError("this subclass of Node lacks WaitUntilInSync");
+  }
 };
 
 }  // namespace quorate

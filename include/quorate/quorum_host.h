@@ -211,6 +211,16 @@ class QuorumHost {
   // host and all its nodes are destroyed. It waits for a running watcher or callback of MoveGroup. Refused (kRefused)
   // inside those.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
+
+  // ---- As on a QuorumMember. Don't call them from a callback or a state machine.
+  [[nodiscard]] std::vector<HealthProblem> Problems() const { return Health().problems; }
+  // Until at least half of the groups serve here and, on a new disk, all replicas are copied back.
+  absl::Status WaitUntilReady(absl::Duration timeout);
+  // Until any one host may stop or lose its disk. It asks all hosts, so it covers their groups too.
+  virtual absl::Status WaitUntilInSync(absl::Duration /*timeout*/) {
+    return absl::UnimplementedError("this subclass of QuorumHost lacks WaitUntilInSync");
+  }
+  absl::Status RunUntilSignalled(absl::Duration shutdown_deadline = absl::Seconds(30));
 };
 
 }  // namespace quorate

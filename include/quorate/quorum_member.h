@@ -146,9 +146,15 @@ class QuorumMember {
   [[nodiscard]] virtual QuorumNode* node() = 0;
   [[nodiscard]] virtual uint16_t port() const = 0;  // the bound port; 0 without one
   // Blocks until QuorumDescription::not_ready is empty, and the state machine has applied everything that was committed
-  // before the call. Wait for this before you restart or replace the next member. Fails with kDeadlineExceeded and what
-  // the member still waits for, or earlier if the node halts or shuts down. Don't call it from a callback of the node.
+  // before the call. Fails with kDeadlineExceeded and what the member still waits for, or earlier if the node halts or
+  // shuts down. Don't call it from a callback of the node.
   absl::Status WaitUntilReady(absl::Duration timeout);
+  // Likewise, until any one member may stop or lose its disk: every wanted voter answers, has loaded and applied the
+  // state, and has a sound disk. Wait for this, on any member, before you restart or replace the next one. A timeout of
+  // zero checks once, as /health/in-sync does, and gives the others two seconds to answer.
+  absl::Status WaitUntilInSync(absl::Duration timeout);
+  // All that is wrong with this member, worst first (docs/manual/running-a-service.md).
+  [[nodiscard]] std::vector<HealthProblem> Problems();
   // Calls QuorumNode::Backup, and blocks for its result. Don't call it from a callback of the node.
   absl::StatusOr<BackupInfo> Backup(const std::string& directory, absl::Duration timeout = absl::Hours(1));
   // Calls QuorumNode::Shutdown, then stops the services and closes the port. The destructor releases the directory.

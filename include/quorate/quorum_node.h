@@ -187,7 +187,7 @@ struct QuorumDescription {
   // Names the peers that belong to another history, and the way out. Empty if there are none.
   std::string history_conflict = {};
   // The causes of those `problems` that block readiness. Empty once this node knows a leader, votes if it is meant to,
-  // and has applied what was committed when it last started or installed a snapshot. Replace the next disk only then.
+  // and has applied what was committed when it last started or installed a snapshot.
   std::string not_ready = {};
   uint8_t priority = kPriorityDefault;  // from the options or SetPriority
   bool asleep = false;                  // an idle group of a QuorumHost, which sends nothing
@@ -255,6 +255,8 @@ class QuorumNode {
   virtual void Unwatch(uint64_t id) = 0;
 
   [[nodiscard]] virtual QuorumDescription Describe() const = 0;
+  // As QuorumMember::WaitUntilInSync. Unlike the other calls, it blocks, in real time.
+  absl::Status WaitUntilInSync(absl::Duration timeout) const;
   // The metrics quorate_quorum_*, quorate_node_ready and quorate_health_problems (docs/manual/monitoring.md).
   [[nodiscard]] virtual Metrics CollectMetrics() const { return {}; }
   // Adds a problem of the application's to QuorumDescription::problems, or replaces the one of its kind, until it is

@@ -13,6 +13,7 @@
 #include "absl/strings/str_split.h"
 #include "auth/scram_users.h"
 #include "base/endpoint_text.h"
+#include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
@@ -87,12 +88,10 @@ void AccessControl::CollectMetrics(MetricsBuilder* out) const {
 void AccessControl::OnNodeRefused(const std::string& listener, absl::string_view user, absl::string_view address) {
   const absl::string_view host = security::HostOf(address);
   failed_logins_->Add(user, absl::StrCat("host=", QuotedText(host), " listener=", listener));
-  problems_.Note(
-      clock_->Now(),
-      {"node_login_failed",
-       absl::StrCat("a quorum or RPC connection from ", host, " failed to log in on the listener ", listener),
-       "If that is a node, correct its credentials. Look for event=login_failed", HealthSeverity::kNotice},
-      listener);
+  problems_.Note(clock_->Now(),
+                 MakeProblem("node_login_failed", absl::StrCat("a quorum or RPC connection from ", host,
+                                                               " failed to log in on the listener ", listener)),
+                 listener);
 }
 
 void AccessControl::FlushAudit() {

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "security/oauth_bearer.h"
 
 namespace quorate::node {
@@ -10,26 +11,19 @@ namespace {
 
 // Keys and tokens live only in memory, so a node that restarts during the outage has none.
 HealthProblem IssuerOutage(const std::string& listener, absl::string_view failure) {
-  return {"issuer_unreachable", absl::StrCat("the listener ", listener, " gets ", failure),
-          "Bring the issuer back, or correct the listener's OAuth settings. Restart no other node until then",
-          HealthSeverity::kWarning, Blocks::kNextStop};
+  return MakeProblem("issuer_unreachable", absl::StrCat("the listener ", listener, " gets ", failure));
 }
 
 HealthProblem MissingIssuerKeys(const std::string& listener, const security::TokenVerifier::KeyState& keys) {
-  return {"issuer_keys_missing",
-          absl::StrCat("the listener ", listener, " refuses all tokens, because it has ",
-                       keys.failure.empty() ? "no usable key from its issuer" : keys.failure),
-          "Let the issuer publish its keys, or correct sasl.oauthbearer.jwks.endpoint.url. Restart no other node until "
-          "then",
-          HealthSeverity::kError, keys.had_keys ? Blocks::kNextStop : Blocks::kReadiness};
+  return MakeProblem(keys.had_keys ? "issuer_keys_missing" : "issuer_keys_missing/since_start",
+                     absl::StrCat("the listener ", listener, " refuses all tokens, because it has ",
+                                  keys.failure.empty() ? "no usable key from its issuer" : keys.failure));
 }
 
 // A wrong clock or setting refuses every token. But so it looks when a single client has a stale one, hence a notice.
 HealthProblem RefusedClaims(const std::string& listener, absl::string_view refusal) {
-  return {"clients_refused",
-          absl::StrCat("the listener ", listener, " has refused the last token that its issuer signed: ", refusal),
-          "If that client is entitled, check this node's clock, and the expected issuer, audience and claims",
-          HealthSeverity::kNotice};
+  return MakeProblem("clients_refused", absl::StrCat("the listener ", listener,
+                                                     " has refused the last token that its issuer signed: ", refusal));
 }
 
 }  // namespace

@@ -3,7 +3,7 @@ quorate_room(base
   SOURCES batch.cc cluster_name.cc crc32c.cc crc64.cc invariant.cc java_escapes.cc lasting_condition.cc acl.cc client_quota.cc
           metrics.cc partition_of_key.cc portable_crc.cc response_budget.cc status.cc strand.cc types.cc utf8.cc voter_check.cc
   COLD_SOURCES endpoint_text.cc java_regex.cc log_levels.cc metrics_builder.cc problem_list.cc prometheus_text.cc
-               recent_problems.cc
+               problem_kinds.cc recent_problems.cc roll.cc
   DEPENDS absl::status absl::statusor absl::strings absl::time absl::span absl::any_invocable absl::function_ref
           absl::flat_hash_map absl::btree absl::hash absl::inlined_vector absl::str_format)
 if(QUORATE_ISAL)
@@ -33,7 +33,7 @@ target_include_directories(quorate_base PRIVATE ${PROJECT_BINARY_DIR}/generated)
 quorate_room(system
   SOURCES host_handle.cc platform.cc posix_file_system.cc system_clock.cc system_random.cc thread_executor.cc
           thread_pool.cc
-  COLD_SOURCES memory_budget.cc stderr_log_sink.cc
+  COLD_SOURCES memory_budget.cc probes.cc stderr_log_sink.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS Threads::Threads)
 if(QUORATE_POSIX_FALLBACKS)

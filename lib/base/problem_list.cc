@@ -1,10 +1,8 @@
 #include "base/problem_list.h"
 
-#include <algorithm>
-#include <tuple>
-
 #include "absl/strings/str_cat.h"
 #include "base/metrics_builder.h"
+#include "base/problem_kinds.h"
 #include "base/utf8.h"
 
 namespace quorate {
@@ -44,19 +42,12 @@ void ProblemList::Clear(absl::string_view kind, absl::string_view subject) {
 }
 
 std::vector<HealthProblem> ProblemList::List(std::vector<HealthProblem> observed) const {
-  std::vector<HealthProblem> sorted;
-  const auto insert = [&sorted](HealthProblem problem) {
-    const auto lesser = std::find_if(sorted.begin(), sorted.end(), [&](const HealthProblem& other) {
-      return std::tie(other.blocks, other.severity) < std::tie(problem.blocks, problem.severity);
-    });
-    sorted.insert(lesser, std::move(problem));
-  };
-  for (HealthProblem& problem : observed) insert(std::move(problem));
   const MutexLock lock(mutex_);
   for (const auto& [name, kind] : kinds_) {
-    for (const auto& [subject, problem] : kind.by_subject) insert(problem);
+    for (const auto& [subject, problem] : kind.by_subject) observed.push_back(problem);
   }
-  return sorted;
+  SortProblems(&observed);
+  return observed;
 }
 
 std::string WhatBlocks(const std::vector<HealthProblem>& problems, Blocks probe) {

@@ -3,8 +3,7 @@
 // The present problems of one member, host or node. Its probes, metrics, status page and `quorate health` derive from
 // this list, so a component only raises and clears its own entries.
 //
-//   problems.Raise({.kind = "disk_full", .message = "/data has 3 MiB left", .remedy = "Free space in /data.",
-//                   .severity = HealthSeverity::kError, .blocks = Blocks::kNextStop});
+//   problems.Raise(MakeProblem("disk_full", "/data has 3 MiB left", "Free space in /data."));
 //   problems.Clear("disk_full");
 //
 // The list logs `event=problem` and `event=problem_ended`, at the rate of base/lasting_condition.h.

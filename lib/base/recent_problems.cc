@@ -1,6 +1,7 @@
 #include "base/recent_problems.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 
 namespace quorate {
 
@@ -25,7 +26,7 @@ std::vector<HealthProblem> RecentProblems::List(Instant now) const {
 }
 
 HealthProblem LimitProblem(absl::string_view refused, absl::string_view limit, absl::string_view remedy) {
-  return {"limit_reached", absl::StrCat(refused, " are refused, because ", limit, " is reached"), std::string(remedy)};
+  return MakeProblem("limit_reached", absl::StrCat(refused, " are refused, because ", limit, " is reached"), remedy);
 }
 
 void AppendProblems(std::vector<HealthProblem> more, std::vector<HealthProblem>* problems) {

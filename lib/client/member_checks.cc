@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/problem_kinds.h"
 #include "oauth/issuer_client.h"
 #include "oauth/json.h"
 #include "quorate/blocking.h"
@@ -48,7 +49,8 @@ std::vector<HealthProblem> CheckMembers(const std::vector<std::string>& urls, ab
     const auto is_milder = [&](const HealthProblem& other) { return other.severity < problem.severity; };
     problems.insert(std::find_if(problems.begin(), problems.end(), is_milder), problem);
   };
-  if (urls.empty()) add({"unreachable", "no member was named", "List the address of each member's status server"});
+  if (urls.empty())
+    add(MakeProblem("unreachable", "no member was named", "List the address of each member's status server"));
   for (const std::string& url : urls) {
     const char* const scheme = absl::StrContains(url, "://") ? "" : "http://";
     const auto found = FetchMemberProblems(
@@ -56,8 +58,8 @@ std::vector<HealthProblem> CheckMembers(const std::vector<std::string>& urls, ab
     if (found.ok()) {
       std::for_each(found->begin(), found->end(), add);
     } else {
-      add({"unreachable", absl::StrCat("no status from ", url, ": ", found.status().message()),
-           "Check that the member runs, and that this is the address of its status server"});
+      add(MakeProblem("unreachable", absl::StrCat("no status from ", url, ": ", found.status().message()),
+                      "Check that the member runs, and that this is the address of its status server"));
     }
   }
   return problems;

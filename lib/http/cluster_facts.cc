@@ -4,10 +4,12 @@
 #include <functional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "metadata/hosting.h"
 #include "metadata/placement_section.h"
@@ -20,14 +22,7 @@
 namespace quorate::http {
 namespace {
 
-// What a rule has found. The kind's row in kProblemKinds gives the severity, unless `is_error` is set.
-struct Finding {
-  std::string kind;
-  std::string message;
-  std::string remedy;
-  bool is_error = false;
-};
-using Problems = std::vector<Finding>;
+using Problems = std::vector<HealthProblem>;
 
 constexpr absl::Duration kVoterSilence = absl::Seconds(3);
 constexpr absl::Duration kVoterBehind = absl::Seconds(10);
@@ -64,13 +59,6 @@ const BrokerFacts* FindBrokerFacts(const ClusterFacts& facts, NodeId id) {
 }
 
 // The commands in remedies omit --bootstrap-server.
-std::string RemoveControllerCommand(const ReplicaKey& voter) {
-  // Any id matches a static voter whose directory the quorum hasn't recorded.
-  return absl::StrCat("quorate metadata-quorum remove-controller --controller-id ", voter.id.value(),
-                      " --controller-directory-id ",
-                      voter.directory.is_zero() ? "$(quorate storage random-uuid)" : voter.directory.ToString());
-}
-
 std::string DecommissionCommand(const ClusterFacts& facts, NodeId broker) {
   const auto others = std::ranges::count_if(facts.brokers, [broker](const BrokerFacts& each) {
     return each.id != broker && !each.fenced && each.hosts_records;
@@ -88,33 +76,30 @@ void CheckVoters(const QuorumDescription& quorum, Problems* problems) {
       return observer.key.id == voter.key.id && !IsSilent(quorum, observer) && observer.last_fetch > voter.last_fetch;
     });
     if (has_new_disk) {
-      problems->push_back(
-          {"voter_lost", name + " runs on a new directory, so it can't vote",
-           absl::StrCat("If this persists, remove the voter with the directory id ", voter.key.directory.ToString(),
-                        " and add the node again (quorate metadata-quorum)")});
+      problems->push_back(MakeProblem(
+          "voter_lost", name + " runs on a new directory, so it can't vote",
+          absl::StrCat("If this persists, remove the voter with the directory id ", voter.key.directory.ToString(),
+                       " and add the node again (quorate metadata-quorum)")));
     } else if (is_silent) {
       problems->push_back(
-          {"voter_lost", absl::StrCat(name, " doesn't fetch from the leader, node ", quorum.leader.value()),
-           absl::StrCat("Start it, or check that the controllers can reach each other; if it is gone for good, run ",
-                        RemoveControllerCommand(voter.key))});
+          MakeProblem("voter_lost", absl::StrCat(name, " doesn't fetch from the leader, node ", quorum.leader.value()),
+                      RemedyForLostController(voter.key)));
     } else if (voter.log_end < quorum.high_watermark && LeadersNow(quorum) - voter.last_caught_up > kVoterBehind) {
-      problems->push_back({"voter_lost",
-                           absl::StrCat(name, " is ", quorum.high_watermark - voter.log_end, " records behind"),
-                           "Wait until it has caught up; if it doesn't, check its disk"});
+      problems->push_back(MakeProblem(
+          "voter_lost", absl::StrCat(name, " is ", quorum.high_watermark - voter.log_end, " records behind"),
+          "Wait until it has caught up; if it doesn't, check its disk"));
     }
   }
 }
 
 void CheckSetup(const ClusterFacts& facts, Problems* problems) {
   if (facts.lists_all_brokers && facts.brokers.empty()) {
-    problems->push_back({"no_brokers", "no broker is registered, so the cluster can't serve clients",
-                         "Start a node with the role broker; if one runs, read its log"});
+    problems->push_back(MakeProblem("no_brokers", "no broker is registered, so the cluster can't serve clients"));
   }
   if (!facts.quorum.has_value()) return;
   const QuorumDescription& quorum = *facts.quorum;
   if (quorum.voters.size() == 2) {
-    problems->push_back({"two_voters", "the quorum has two voters, so it stops when either fails",
-                         "Add a third controller; see docs/manual/change.md"});
+    problems->push_back(MakeProblem("two_voters", "the quorum has two voters, so it stops when either fails"));
   }
   for (const ReplicaStatus& observer : quorum.observers) {
     const NodeId id = observer.key.id;
@@ -123,41 +108,41 @@ void CheckSetup(const ClusterFacts& facts, Problems* problems) {
     const BrokerFacts* const broker = FindBrokerFacts(facts, id);
     if (broker == nullptr && id >= metadata::kWorkerIdMin) continue;  // a worker that comes or has just left
     if (broker == nullptr ? !facts.lists_all_brokers : !broker->is_controller) continue;
-    problems->push_back(
-        {"controller_not_voting",
-         absl::StrCat("node ", id.value(),
-                      broker == nullptr ? " follows the quorum and isn't a broker" : " has the role controller",
-                      ", but doesn't vote"),
-         "If it should vote, add it with quorate metadata-quorum add-controller"});
+    problems->push_back(MakeProblem(
+        "controller_not_voting",
+        absl::StrCat("node ", id.value(),
+                     broker == nullptr ? " follows the quorum and isn't a broker" : " has the role controller",
+                     ", but doesn't vote")));
   }
 }
 
 void CheckBrokers(const ClusterFacts& facts, Problems* problems) {
   if (!facts.brokers.empty() && std::ranges::all_of(facts.brokers, &BrokerFacts::fenced)) {
-    problems->push_back({"brokers_down", "all brokers are fenced", "Start them, and read their logs"});
+    problems->push_back(MakeProblem("brokers_down", "all brokers are fenced"));
   }
   for (const BrokerFacts& broker : facts.brokers) {
     const std::string name = absl::StrCat("broker ", broker.id.value());
     if (broker.id >= metadata::kWorkerIdMin && (broker.fenced || broker.shutting_down)) {
-      problems->push_back({"broker_fenced", name + " is starting, stopping, down or cut off",
-                           "If it is a worker that has ended, wait: the controller forgets it after two sessions "
-                           "(broker.session.timeout.ms). Otherwise read its log"});
+      problems->push_back(
+          MakeProblem("broker_fenced", name + " is starting, stopping, down or cut off",
+                      "If it is a worker that has ended, wait: the controller forgets it after two sessions "
+                      "(broker.session.timeout.ms). Otherwise read its log"));
     } else if (broker.fenced && facts.partitions.has_raft_topics && !facts.partitions.widest.contains(broker.id)) {
       // Such a cluster replaces a lost instance by itself, and must then be healthy without an operator.
       problems->push_back(
-          {"instance_absent", name + " is fenced, and no partition misses it",
-           absl::StrCat("If it is gone for good, run quorate cluster unregister --id ", broker.id.value())});
+          MakeProblem("instance_absent", name + " is fenced, and no partition misses it",
+                      absl::StrCat("If it is gone for good, run quorate cluster unregister --id ", broker.id.value())));
     } else if (broker.fenced) {
-      problems->push_back(
-          {"broker_fenced", name + " is fenced: it is down, cut off, or still starting",
-           absl::StrCat("Start it and read its log. If it is gone for good, start a new node with its node.id; or run ",
-                        DecommissionCommand(facts, broker.id), ", then quorate cluster unregister --id ",
-                        broker.id.value())});
+      problems->push_back(MakeProblem(
+          "broker_fenced", name + " is fenced: it is down, cut off, or still starting",
+          absl::StrCat("Start it and read its log. If it is gone for good, start a new node with its node.id; or run ",
+                       DecommissionCommand(facts, broker.id), ", then quorate cluster unregister --id ",
+                       broker.id.value())));
     } else if (broker.shutting_down) {
-      problems->push_back({"broker_fenced", name + " is shutting down", "Start it again"});
+      problems->push_back(MakeProblem("broker_fenced", name + " is shutting down"));
     } else if (!broker.reached.ok()) {
-      problems->push_back({"broker_silent", absl::StrCat(name, " doesn't respond: ", Cause(broker.reached)),
-                           "Check that the broker is running, and that its advertised.listeners can be reached"});
+      problems->push_back(
+          MakeProblem("broker_silent", absl::StrCat(name, " doesn't respond: ", Cause(broker.reached))));
     }
   }
 }
@@ -165,22 +150,18 @@ void CheckBrokers(const ClusterFacts& facts, Problems* problems) {
 void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
   for (const DiskFacts& disk : disks) {
     const std::string name = absl::StrCat("the directory ", ReadableText(disk.path), " of node ", disk.node.value());
-    const char* const remedy = "Enlarge the disk, delete topics, or lower their retention";
     if (!disk.status.ok()) {
-      problems->push_back({"disk_offline", absl::StrCat(name, " is offline: ", Cause(disk.status)),
-                           "Check the disk. If it doesn't recover, repair or replace it, and restart the node"});
+      problems->push_back(MakeProblem("disk_offline", absl::StrCat(name, " is offline: ", Cause(disk.status))));
     } else if (disk.space() == DiskFacts::Space::kFull) {
       const char* const effect =
           disk.free_bytes > disk.reserve_bytes ? " may be refusing records: " : " is refusing records: ";
-      problems->push_back({"disk_full",
-                           absl::StrCat(name, effect, ShownBytes(disk.free_bytes), " are free, and its reserve is ",
-                                        ShownBytes(disk.reserve_bytes)),
-                           remedy});
+      problems->push_back(
+          MakeProblem("disk_full", absl::StrCat(name, effect, ShownBytes(disk.free_bytes),
+                                                " are free, and its reserve is ", ShownBytes(disk.reserve_bytes))));
     } else if (disk.space() == DiskFacts::Space::kLow) {
-      problems->push_back({"disk_low",
-                           absl::StrCat(name, " has space for only ", ShownBytes(disk.free_bytes - disk.reserve_bytes),
-                                        " more before it refuses records"),
-                           remedy});
+      problems->push_back(MakeProblem(
+          "disk_low", absl::StrCat(name, " has space for only ", ShownBytes(disk.free_bytes - disk.reserve_bytes),
+                                   " more before it refuses records")));
     }
   }
 }
@@ -191,16 +172,13 @@ void CheckCertificates(const ClusterFacts& facts, Problems* problems) {
     const bool is_early = certificate.IsEarly(facts.now);
     if (!is_early && !net::ExpiresSoon(certificate.not_before, certificate.not_after, facts.now)) continue;
     const char* const ends = left > absl::ZeroDuration() ? " expires at " : " expired at ";
-    problems->push_back(
-        {"certificate_expiring",
-         absl::StrCat(certificate.is_trust_store ? "the CA certificate" : "the certificate", " of listener ",
-                      certificate.listener, " on node ", certificate.node.value(),
-                      is_early ? " isn't valid until " : ends,
-                      absl::FormatTime("%Y-%m-%d %H:%M UTC", is_early ? certificate.not_before : certificate.not_after,
-                                       absl::UTCTimeZone())),
-         "Replace the key store or trust store file; the node loads the new file within seconds, or logs why it "
-         "can't",
-         /*is_error=*/is_early || left <= absl::ZeroDuration()});
+    problems->push_back(MakeProblem(
+        is_early || left <= absl::ZeroDuration() ? "certificate_expiring/invalid" : "certificate_expiring",
+        absl::StrCat(certificate.is_trust_store ? "the CA certificate" : "the certificate", " of listener ",
+                     certificate.listener, " on node ", certificate.node.value(),
+                     is_early ? " isn't valid until " : ends,
+                     absl::FormatTime("%Y-%m-%d %H:%M UTC", is_early ? certificate.not_before : certificate.not_after,
+                                      absl::UTCTimeZone()))));
   }
 }
 
@@ -209,10 +187,11 @@ void CheckLeaders(const ClusterFacts& facts, Problems* problems) {
                           const char* remedy) {
     if (leaders.empty()) return;
     const PartitionFacts::LoneLeader& first = leaders.front();
-    problems->push_back({"leader_lacks_records",
-                         absl::StrCat("broker ", first.leader.value(), " leads ", first.topic, "-", first.index, state,
-                                      leaders.size() > 1 ? absl::StrCat(" (and ", leaders.size() - 1, " more)") : ""),
-                         remedy});
+    problems->push_back(
+        MakeProblem("leader_lacks_records",
+                    absl::StrCat("broker ", first.leader.value(), " leads ", first.topic, "-", first.index, state,
+                                 leaders.size() > 1 ? absl::StrCat(" (and ", leaders.size() - 1, " more)") : ""),
+                    remedy));
   };
   report(facts.refusing_leaders, " but doesn't serve it",
          "If the broker has logged event=leader_lacks_records, stop the broker and run quorate leader-election "
@@ -251,15 +230,15 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
             ? absl::StrCat("; broker ", gone->value(), " isn't registered, so if it won't return, run ",
                            DecommissionCommand(facts, *gone))
             : "";
-    problems->push_back({kind,
-                         absl::StrCat(tally.count, tally.count == 1 ? " partition is " : " partitions are ", state,
-                                      ": ", absl::StrJoin(tally.examples, ", "),
-                                      std::cmp_greater(tally.count, kExamplesMax) ? " and more" : ""),
-                         absl::StrCat(advice, named.size() == 1 ? " " : "s ", brokers, all_run ? "" : afterwards,
-                                      replacement, last_resort)});
     // A worker never returns, and any other host takes its place.
-    if (!all_run && named.front() >= metadata::kWorkerIdMin)
-      problems->back().remedy = "Start more instances that declare these topics";
+    const bool lacks_workers = !all_run && named.front() >= metadata::kWorkerIdMin;
+    problems->push_back(MakeProblem(kind,
+                                    absl::StrCat(tally.count, tally.count == 1 ? " partition is " : " partitions are ",
+                                                 state, ": ", absl::StrJoin(tally.examples, ", "),
+                                                 std::cmp_greater(tally.count, kExamplesMax) ? " and more" : ""),
+                                    lacks_workers ? "Start more instances that declare these topics"
+                                                  : absl::StrCat(advice, named.size() == 1 ? " " : "s ", brokers,
+                                                                 all_run ? "" : afterwards, replacement, last_resort)));
   };
   const PartitionFacts& partitions = facts.partitions;
   report("partitions_offline", partitions.offline, "without a leader", "",
@@ -279,11 +258,11 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
     if (topic == "__consumer_offsets") key = "offsets.topic.replication.factor";
     if (topic == "__transaction_state") key = "transaction.state.log.replication.factor";
     if (topic == "__share_group_state") key = "share.coordinator.state.topic.replication.factor";
-    problems->push_back(
-        {"internal_topic_replicas",
-         absl::StrCat(topic, " has a replication factor of ", replicas, " in a cluster of ", hosts, " brokers"),
-         !key.empty() ? absl::StrCat("Set ", key, "=", wanted, " and restart the controllers")
-                      : absl::StrCat("Give its partitions ", wanted, " replicas")});
+    problems->push_back(MakeProblem(
+        "internal_topic_replicas",
+        absl::StrCat(topic, " has a replication factor of ", replicas, " in a cluster of ", hosts, " brokers"),
+        !key.empty() ? absl::StrCat("Set ", key, "=", wanted, " and restart the controllers")
+                     : absl::StrCat("Give its partitions ", wanted, " replicas")));
   }
 }
 
@@ -296,71 +275,67 @@ std::string ExamplesOf(const PartitionFacts::Tally& tally) {
 void CheckWaitingPartitions(const PartitionFacts::Tally& waiting, Problems* problems) {
   if (waiting.count == 0) return;
   problems->push_back(
-      {"partitions_waiting",
-       absl::StrCat("an owner has left without a hand-over, so no instance serves ", ExamplesOf(waiting)),
-       "Wait until its session (broker.session.timeout.ms) and then its lease (quorate.lease.ms) have run out"});
+      MakeProblem("partitions_waiting",
+                  absl::StrCat("an owner has left without a hand-over, so no instance serves ", ExamplesOf(waiting))));
 }
 
 void CheckMajorities(const std::map<std::string, PartitionFacts::Tally>& by_topic, Problems* problems) {
   for (const auto& [topic, tally] : by_topic) {
-    problems->push_back(
-        {"partitions_without_majority",
-         absl::StrCat("no majority of voters has elected a leader for ", ExamplesOf(tally)),
-         absl::StrCat("Start the missing instances, or finish the topic's restore. If most disks of a partition are "
-                      "lost, run quorate partitions recover --topic ",
-                      topic, ", which may lose writes")});
+    problems->push_back(MakeProblem(
+        "partitions_without_majority",
+        absl::StrCat("no majority of voters has elected a leader for ", ExamplesOf(tally)),
+        absl::StrCat("Start the missing instances, or finish the topic's restore. If most disks of a partition are "
+                     "lost, run quorate partitions recover --topic ",
+                     topic, ", which may lose writes")));
   }
 }
 
 void CheckFailingPartitions(const PartitionFacts::Tally& failing, Problems* problems) {
   if (failing.count == 0) return;
-  problems->push_back(
-      {"partitions_failing", absl::StrCat("the application keeps failing or resigning ", ExamplesOf(failing)),
-       absl::StrCat("Look for event=shard_failed and the application's own messages in the log of node ",
-                    failing.missing.begin()->value(), ", and remove the cause. The nodes keep trying by themselves")});
+  problems->push_back(MakeProblem(
+      "partitions_failing", absl::StrCat("the application keeps failing or resigning ", ExamplesOf(failing)),
+      absl::StrCat("Look for event=shard_failed and the application's own messages in the log of node ",
+                   failing.missing.begin()->value(), ", and remove the cause. The nodes keep trying by themselves")));
 }
 
 // A node states the severity itself, because its release may know more kinds than this one.
-std::vector<HealthProblem> WithNodeProblems(std::vector<HealthProblem> problems, const ClusterFacts& facts,
-                                            HealthSeverity least) {
-  for (const NodeProblem& reported : facts.node_problems) {
-    const HealthProblem& problem = reported.problem;
-    const auto explains = [&](const DiskFacts& disk) {
-      return problem.kind == "records_refused" && disk.node == reported.node && disk.space() == DiskFacts::Space::kFull;
+Problems ProblemsOfNodes(const std::vector<NodeProblem>& reports) {
+  struct Entry {
+    const NodeProblem* example;
+    size_t more;
+  };
+  std::vector<Entry> entries;
+  for (const NodeProblem& report : reports) {
+    const auto is_alike = [&problem = report.problem](const Entry& entry) {
+      return entry.example->problem.kind == problem.kind && entry.example->problem.remedy == problem.remedy;
     };
-    if (problem.severity < least || std::ranges::any_of(facts.disks, explains)) continue;
-    problems.push_back({ReadableText(problem.kind),
-                        absl::StrCat("on node ", reported.node.value(), ", ", ReadableText(problem.message)),
-                        ReadableText(problem.remedy), problem.severity});
+    const auto alike = IsSharedByNodes(report.problem.kind) ? std::ranges::find_if(entries, is_alike) : entries.end();
+    if (alike == entries.end()) {
+      entries.push_back({&report, 0});
+    } else {
+      ++alike->more;
+    }
   }
-  std::ranges::stable_sort(problems, std::greater(), &HealthProblem::severity);
+  Problems problems;
+  for (const auto& [example, more] : entries) {
+    problems.push_back(
+        OfSparePart(example->problem, absl::StrCat("on node ", example->node.value(),
+                                                   more > 0 ? absl::StrCat(" (and ", more, " more alike), ") : ", ")));
+  }
   return problems;
 }
 
-std::vector<HealthProblem> Ranked(const Problems& findings, HealthSeverity least) {
-  std::vector<HealthProblem> problems;
-  for (const ProblemKind& kind : kProblemKinds) {
-    for (const Finding& finding : findings) {
-      const HealthSeverity severity = finding.is_error ? HealthSeverity::kError : kind.severity;
-      if (finding.kind == kind.name && severity >= least) {
-        problems.push_back({finding.kind, finding.message, finding.remedy, severity});
-      }
-    }
-  }
-  std::ranges::stable_sort(problems, std::greater(), &HealthProblem::severity);
+Problems Ranked(Problems problems, HealthSeverity least) {
+  std::erase_if(problems, [least](const HealthProblem& problem) { return problem.severity < least; });
+  const absl::Span<const ProblemKind> kinds = KindsOfNodes();
+  std::ranges::stable_sort(problems, {}, [kinds](const HealthProblem& problem) {
+    return std::pair(-static_cast<int>(problem.severity),
+                     std::ranges::find(kinds, absl::string_view(problem.kind), &ProblemKind::key));
+  });
   return problems;
 }
 
 }  // namespace
-
-HealthProblem DeclarationProblem(absl::string_view kind, std::string message) {
-  const char* const remedy =
-      kind == kTopicMissing
-          ? "Remove the cause. After a deletion, create the topic, restart an instance, or stop declaring it"
-          : "Change the declaration, or the topic with quorate topics --alter or quorate configs --alter";
-  return {std::string(kind), std::move(message), remedy,
-          std::ranges::find(kProblemKinds, kind, &ProblemKind::name)->severity};
-}
 
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr) {
   if (partition.leader == kNoNode) return PartitionHealth::kOffline;
@@ -370,7 +345,10 @@ PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr) {
     const auto is_well = [&](NodeId id) {
       return partition.InIsr(id) || std::ranges::count(partition.adding_replicas, id) > 0;
     };
-    return std::ranges::all_of(partition.replicas, is_well) ? PartitionHealth::kOk : PartitionHealth::kUnderReplicated;
+    // A move keeps the number of copies. A recovery or a growth lists those that are still missing as new ones.
+    const bool has_enough = partition.isr.size() + partition.removing_replicas.size() >= partition.replicas.size();
+    return has_enough && std::ranges::all_of(partition.replicas, is_well) ? PartitionHealth::kOk
+                                                                          : PartitionHealth::kUnderReplicated;
   }
   const size_t replicas = partition.replicas.size() - partition.adding_replicas.size();
   if (partition.isr.size() >= replicas) return PartitionHealth::kOk;
@@ -456,35 +434,24 @@ bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replic
 }
 
 std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverity least) {
-  Problems problems;
+  Problems problems = ProblemsOfNodes(facts.node_problems);
   if (!facts.reached.ok()) {
-    problems.push_back({"unreachable", absl::StrCat("no node responds: ", Cause(facts.reached)),
-                        "Check that the addresses are right and that the nodes are running; if the quorum has no "
-                        "leader, try --bootstrap-controller"});
+    problems.push_back(
+        MakeProblem("unreachable", absl::StrCat("no node responds: ", Cause(facts.reached)),
+                    absl::StrContains(facts.reached.message(), "this port doesn't serve")
+                        ? "If this is an embedded member, pass the address of its status server as --url"
+                        : "Check that the addresses are right and that the nodes are running; if the quorum has no "
+                          "leader, try --bootstrap-controller"));
   }
   if (KafkaErrorOf(facts.leader) == kafka_errors::kClusterAuthorizationFailed) {
-    return {{"unreachable", "this user may not describe the cluster",
-             "Grant the user DESCRIBE on the cluster and on all topics"}};
+    return {MakeProblem("unreachable", "this user may not describe the cluster",
+                        "Grant the user DESCRIBE on the cluster and on all topics")};
   }
-  if (!facts.leader.ok()) {
-    problems.push_back(
-        {"no_quorum", absl::StrCat("the quorum has no leader: ", Cause(facts.leader)),
-         "Start a majority of the controllers, and check that they can reach each other; if a majority "
-         "has lost its disks, use quorate storage recover-quorum, or quorate member recover for a ClusterMember"});
+  // A node knows the cause better than its client.
+  if (!facts.leader.ok() && std::ranges::count(problems, std::string("no_quorum"), &HealthProblem::kind) == 0) {
+    problems.push_back(MakeProblem("no_quorum", absl::StrCat("the quorum has no leader: ", Cause(facts.leader))));
   }
   if (facts.quorum.has_value()) CheckVoters(*facts.quorum, &problems);
-  if (!facts.history_conflicts.empty()) {
-    problems.push_back({"history_conflict", ReadableText(facts.history_conflicts.front()),
-                        "See \"Two histories\" in docs/manual/recover.md"});
-  }
-  for (const std::string& reason : facts.unready_nodes) {
-    problems.push_back({"voter_lost", ReadableText(reason), "Replace no other disk until this node is ready"});
-  }
-  // All instances of a service report the same, so one example of each kind is enough.
-  for (const HealthProblem& declared : facts.declaration_problems) {
-    if (std::ranges::count(problems, declared.kind, &Finding::kind) > 0) continue;
-    problems.push_back({declared.kind, ReadableText(declared.message), declared.remedy});
-  }
   CheckSetup(facts, &problems);
   CheckBrokers(facts, &problems);
   CheckDisks(facts.disks, &problems);
@@ -494,29 +461,25 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverit
   CheckWaitingPartitions(facts.partitions.waiting, &problems);
   CheckLeaders(facts, &problems);
   CheckCertificates(facts, &problems);
-  for (const HealthProblem& own : facts.shard_problems) problems.push_back({own.kind, own.message, own.remedy});
   if (facts.unconfirmed_recovery) {
-    problems.push_back(
-        {"recovery_unconfirmed",
-         "retention, compaction and the removal of replicas are paused, because a quorum recovery may have restored "
-         "outdated settings",
-         "Check the topics' and brokers' configs, the ACLs and the users, then run quorate cluster confirm-recovery"});
+    problems.push_back(MakeProblem(
+        "recovery_unconfirmed",
+        "retention, compaction and the removal of replicas are paused, because a quorum recovery may have restored "
+        "outdated settings"));
   }
   if (const std::vector<std::string>& ids = facts.long_transactions; !ids.empty()) {
-    problems.push_back(
-        {"transaction_open",
-         absl::StrCat("the transaction of ", QuotedText(ids.front()),
-                      " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction),
-                      ids.size() > 1 ? absl::StrCat(", like ", ids.size() - 1, " more") : ""),
-         "Run quorate transactions describe; check its producer, and check that its partitions accept writes"});
+    problems.push_back(MakeProblem(
+        "transaction_open",
+        absl::StrCat("the transaction of ", QuotedText(ids.front()),
+                     " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction),
+                     ids.size() > 1 ? absl::StrCat(", like ", ids.size() - 1, " more") : "")));
   } else if (!facts.held_partitions.empty()) {
-    problems.push_back(
-        {"transaction_open",
-         absl::StrCat("a transaction in ", absl::StrJoin(facts.held_partitions, ", "),
-                      " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction)),
-         "Run quorate transactions find-hanging --max-transaction-timeout 5, and abort the listed transactions"});
+    problems.push_back(MakeProblem(
+        "transaction_open/hanging",
+        absl::StrCat("a transaction in ", absl::StrJoin(facts.held_partitions, ", "),
+                     " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction))));
   }
-  return WithNodeProblems(Ranked(problems, least), facts, least);
+  return Ranked(std::move(problems), least);
 }
 
 }  // namespace quorate::http

@@ -4,8 +4,7 @@
 // node gathers the facts from its own state. The public function CheckHealth (quorate/health.h) gathers them through an
 // AdminClient. Both apply the same rules, so they report a fault in the same way.
 //
-// A new kind of problem needs a fact here, a row in kProblemKinds, and a rule in FindProblems. A finding that
-// may persist in a working cluster must be a notice, because errors and warnings make `quorate health` fail.
+// The rules only add to the problems that the nodes have found in themselves. base/problem_kinds.h has the kinds.
 //
 // The types only hold data and the functions keep no state, so any thread may use them.
 #ifndef QUORATE_HTTP_CLUSTER_FACTS_H_
@@ -26,70 +25,6 @@
 #include "quorate/quorum_node.h"
 
 namespace quorate::http {
-
-struct ProblemKind {
-  absl::string_view name;
-  HealthSeverity severity;
-};
-
-// The problems of a ClusterMember's declared topics, which only that instance can find.
-inline constexpr absl::string_view kTopicMissing = "topic_missing";
-inline constexpr absl::string_view kTopicDiffers = "topic_differs";
-// Adds the remedy and the severity of one of those kinds.
-HealthProblem DeclarationProblem(absl::string_view kind, std::string message);
-
-// The kinds of problem, most severe first.
-inline constexpr ProblemKind kProblemKinds[] = {
-    {"unreachable", HealthSeverity::kError},
-    {"history_conflict", HealthSeverity::kError},
-    {"no_quorum", HealthSeverity::kError},
-    {"partitions_offline", HealthSeverity::kError},
-    {"partitions_without_majority", HealthSeverity::kError},
-    {"partitions_failing", HealthSeverity::kError},
-    {"partitions_waiting", HealthSeverity::kError},
-    {"import_pending", HealthSeverity::kError},
-    {"leader_lacks_records", HealthSeverity::kError},
-    {"under_min_isr", HealthSeverity::kError},
-    {"disk_offline", HealthSeverity::kError},
-    {"disk_full", HealthSeverity::kError},
-    {"records_refused", HealthSeverity::kError},
-    {"issuer_keys_missing", HealthSeverity::kError},
-    {"limit_reached", HealthSeverity::kError},
-    {"listener_missing", HealthSeverity::kError},
-    {"auto_create_failed", HealthSeverity::kError},
-    {"brokers_down", HealthSeverity::kError},
-    {"data_plane_stuck", HealthSeverity::kError},
-    {"raft_replica_failed", HealthSeverity::kError},
-    {"raft_replica_hangs", HealthSeverity::kError},
-    {"raft_replica_unwell", HealthSeverity::kWarning},  // these two have the severity of their cause
-    {"raft_host_unwell", HealthSeverity::kWarning},
-    {"raft_replica_stray", HealthSeverity::kWarning},
-    {"raft_recovery_waits", HealthSeverity::kError},
-    {"raft_topic_hidden", HealthSeverity::kError},
-    {"data_plane_hangs", HealthSeverity::kWarning},
-    {"shard_failed", HealthSeverity::kWarning},
-    {"broker_fenced", HealthSeverity::kWarning},
-    {"broker_silent", HealthSeverity::kWarning},
-    {"voter_lost", HealthSeverity::kWarning},
-    {"disk_low", HealthSeverity::kWarning},
-    {"under_replicated", HealthSeverity::kWarning},
-    {"internal_topic_replicas", HealthSeverity::kWarning},
-    {"transaction_open", HealthSeverity::kWarning},
-    {"certificate_expiring", HealthSeverity::kWarning},  // an error once it has expired
-    {"issuer_unreachable", HealthSeverity::kWarning},
-    {"clock_wrong", HealthSeverity::kWarning},
-    {"replicas_lost", HealthSeverity::kWarning},
-    {"move_failed", HealthSeverity::kWarning},
-    {"recovery_unconfirmed", HealthSeverity::kWarning},
-    {"topic_missing", HealthSeverity::kWarning},
-    {"topic_differs", HealthSeverity::kNotice},
-    {"clients_refused", HealthSeverity::kNotice},
-    {"node_login_failed", HealthSeverity::kNotice},
-    {"instance_absent", HealthSeverity::kNotice},
-    {"no_brokers", HealthSeverity::kNotice},
-    {"two_voters", HealthSeverity::kNotice},
-    {"controller_not_voting", HealthSeverity::kNotice},
-};
 
 // The `min_isr` of a Raft topic, whose partitions need a majority instead.
 inline constexpr int32_t kMajorityOfVoters = -1;
@@ -200,11 +135,6 @@ struct ClusterFacts {
   // that it leads, and reports at most one of them.
   std::vector<std::string> held_partitions = {};
   bool unconfirmed_recovery = false;  // see kUnconfirmedRecoveryFeature
-  // The nodes' NodeStatus::quorum_problem and NodeStatus::history_conflict, where those aren't empty.
-  std::vector<std::string> unready_nodes = {};
-  std::vector<std::string> history_conflicts = {};
-  std::vector<HealthProblem> shard_problems = {};  // of this node's own data plane, or the surveyed ones
-  std::vector<HealthProblem> declaration_problems = {};
   std::vector<NodeProblem> node_problems = {};
 };
 
@@ -212,7 +142,7 @@ struct ClusterFacts {
 // timestamps from the leader's clock, so clock skew doesn't matter.
 bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica);
 
-// Returns the problems that are at least as severe as `least`, by severity and then in the order of kProblemKinds.
+// Returns the problems that are at least as severe as `least`, by severity and then in the order of KindsOfNodes.
 std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverity least = HealthSeverity::kWarning);
 
 }  // namespace quorate::http

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/endpoint_text.h"
+#include "base/probes.h"
 #include "base/problem_list.h"
 #include "http/listener.h"
 #include "http/responses.h"
@@ -24,10 +25,10 @@ constexpr char kMemberPage[] =
 
 using PageJson = nlohmann::json;
 
-std::string WithProblems(PageJson status, const std::vector<HealthProblem>& problems) {
+std::string WithProblems(PageJson status, const std::vector<HealthProblem>& problems, const absl::Status& in_sync) {
   status["live"] = WhatBlocks(problems, Blocks::kLiveness).empty();
   status["ready"] = WhatBlocks(problems, Blocks::kReadiness).empty();
-  status["in_sync"] = WhatBlocks(problems, Blocks::kNextStop).empty();
+  status["in_sync"] = in_sync.ok();
   status["problems"] = PageJson::array();
   for (const HealthProblem& problem : problems) {
     status["problems"].push_back(PageJson{{"kind", problem.kind},
@@ -61,10 +62,10 @@ std::string PageData(const QuorumNode& node, const std::string& cluster_name) {
                    {"log_end", replica.log_end.value()}});
     }
   }
-  return WithProblems(std::move(status), quorum.problems);
+  return WithProblems(std::move(status), quorum.problems, node.WaitUntilInSync(absl::ZeroDuration()));
 }
 
-std::string PageData(const QuorumHost& subject, const std::string& cluster_name) {
+std::string PageData(QuorumHost& subject, const std::string& cluster_name) {
   const HostDescription host = subject.Describe();
   PageJson status{{"cluster", cluster_name},     {"member", host.id.value()},
                   {"level", host.level},         {"groups", host.groups},
@@ -80,7 +81,7 @@ std::string PageData(const QuorumHost& subject, const std::string& cluster_name)
                                        {"sick", peer.sick},
                                        {"leaders", peer.leaders}});
   }
-  return WithProblems(std::move(status), subject.Health().problems);
+  return WithProblems(std::move(status), subject.Health().problems, subject.WaitUntilInSync(absl::ZeroDuration()));
 }
 
 std::vector<HealthProblem> ProblemsFor(const QuorumNode& node, Blocks /*probe*/) { return node.Describe().problems; }
@@ -93,14 +94,13 @@ std::vector<HealthProblem> ProblemsFor(const QuorumHost& host, Blocks probe) {
 // Describe waits for neither the disk nor the state machine. If it hangs all the same, the member does nothing at all,
 // and a probe that times out is right.
 template <typename NodeOrHost>
-http::Response RouteForMember(const NodeOrHost& node, const std::string& cluster_name, const std::string& path) {
+http::Response RouteForMember(NodeOrHost& node, const std::string& cluster_name, const std::string& path) {
   const auto probe = [&node](Blocks which) {
-    const std::string causes = WhatBlocks(ProblemsFor(node, which), which);
-    return http::HealthResponse(causes.empty() ? absl::OkStatus() : absl::UnavailableError(causes));
+    return http::HealthResponse(ProbeResult(ProblemsFor(node, which), which));
   };
   if (path == "/health/live") return probe(Blocks::kLiveness);
   if (path == "/health/ready") return probe(Blocks::kReadiness);
-  if (path == "/health/in-sync") return probe(Blocks::kNextStop);
+  if (path == "/health/in-sync") return http::HealthResponse(node.WaitUntilInSync(absl::ZeroDuration()));
   if (path == "/metrics") return http::MetricsResponse(node.CollectMetrics());
   if (path == "/") return {.content_type = "text/html; charset=utf-8", .body = kMemberPage};
   if (path != "/status.json") return http::UnknownPathResponse();

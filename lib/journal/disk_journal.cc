@@ -17,6 +17,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "base/paths.h"
+#include "base/problem_kinds.h"
 #include "journal/errors.h"
 #include "journal/file_names.h"
 #include "journal/import/log_copy.h"
@@ -312,14 +313,10 @@ std::vector<HealthProblem> DiskJournal::Problems() const {
   // The health rule disk_offline covers these, and a look at the free space could hang too.
   if (is_offline() || WriteAge() > kHungAfter) return problems;
   if (const absl::Status full = CheckAppend(); ReasonOf(full) == Reason::kDiskFull) {
-    problems.push_back({"records_refused", std::string(full.message()),
-                        "Enlarge the disk, delete topics, or lower their retention. If space is free, check the "
-                        "inodes, the quota, ulimit -n, and any disk behind a partition's symbolic link",
-                        HealthSeverity::kError, Blocks::kNextStop});
+    problems.push_back(MakeProblem("records_refused", std::string(full.message())));
   }
   if (const absl::Status unusable = settler_->CheckDirectories(); !unusable.ok()) {
-    problems.push_back({"records_refused", std::string(unusable.message()),
-                        "Correct that directory or its permissions; the node tries again by itself"});
+    problems.push_back(MakeProblem("records_refused/directory", std::string(unusable.message())));
   }
   return problems;
 }

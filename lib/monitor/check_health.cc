@@ -11,12 +11,14 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/problem_kinds.h"
 #include "client/cluster_client.h"
 #include "client/factories.h"
 #include "http/cluster_facts.h"
 #include "metadata/hosting.h"
 #include "metadata/records.h"
 #include "monitor/cluster_survey.h"
+#include "monitor/node_problems.h"
 #include "quorate/health.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -32,20 +34,19 @@ constexpr absl::Duration kFirstHeartbeatPoll = absl::Milliseconds(100);
 // For all fenced nodes together, because most of them are down.
 constexpr absl::Duration kFencedSurveyMax = absl::Seconds(1);
 
-// The replicas that reassignments are adding, by topic and partition.
-using AddingReplicas = std::map<std::pair<std::string, int32_t>, std::vector<NodeId>>;
+// The reassignments, by topic and partition.
+using MovesUnderWay = std::map<std::pair<std::string, int32_t>, ReassignmentDescription>;
 
 // Returns an empty map if the server can't list reassignments.
-AddingReplicas ListAddingReplicas(AdminClient& admin) {
-  AddingReplicas adding;
+MovesUnderWay ListMovesUnderWay(AdminClient& admin) {
+  MovesUnderWay moving;
   const absl::StatusOr<std::vector<ReassignmentDescription>> moves = admin.ListReassignments();
-  if (!moves.ok()) return adding;
-  for (const ReassignmentDescription& move : *moves)
-    adding[{move.partition.topic, move.partition.partition}] = move.adding;
-  return adding;
+  if (!moves.ok()) return moving;
+  for (const ReassignmentDescription& move : *moves) moving[{move.partition.topic, move.partition.partition}] = move;
+  return moving;
 }
 
-void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, http::PartitionFacts* facts) {
+void AddTopicFacts(const TopicDescription& topic, const MovesUnderWay& moving, http::PartitionFacts* facts) {
   int32_t min_isr = 1;
   const auto set = topic.configs.find("min.insync.replicas");
   if (set != topic.configs.end() && !absl::SimpleAtoi(set->second, &min_isr)) min_isr = 1;
@@ -54,8 +55,9 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
     PartitionInfo info{.replicas = partition.replicas, .isr = partition.isr, .leader = partition.leader};
     info.leader_epoch = partition.leader_epoch;
     info.partition_epoch = partition.partition_epoch;
-    if (const auto move = adding.find({topic.name, partition.partition}); move != adding.end()) {
-      info.adding_replicas = move->second;
+    if (const auto move = moving.find({topic.name, partition.partition}); move != moving.end()) {
+      info.adding_replicas = move->second.adding;
+      info.removing_replicas = move->second.removing;
     }
     facts->Add(topic.name, partition.partition, info, min_isr);
   }
@@ -100,11 +102,14 @@ void SurveyFencedNodes(client::ClusterClient& sender, const ClusterDescription& 
     auto& resource = request.resources.emplace_back();
     resource.resource_type = static_cast<int8_t>(metadata::ConfigResourceType::kBroker);
     resource.resource_name = absl::StrCat(broker.id.value());
-    resource.configuration_keys = std::vector<std::string>{node::kHangingCallKey};
+    resource.configuration_keys = std::vector<std::string>{node::kNodeProblemsKey, node::kHangingCallKey};
     const auto response = sender.Send<wire::DescribeConfigsResponse>(
         request, route, client::Effect::kNone, {}, client::Deadline::After(kFencedSurveyMax / fenced));
     if (!response.ok() || response->results.empty()) continue;
-    for (const auto& hang : response->results.front().configs) node::AddHangingCall(hang.value.value_or(""), facts);
+    std::map<std::string, std::string> configs;
+    for (const auto& config : response->results.front().configs)
+      configs.emplace(config.name, config.value.value_or(""));
+    node::AddConfigProblems(broker.id, configs, facts);
   }
 }
 
@@ -126,15 +131,12 @@ absl::Status AddApplicationFacts(AdminClient& admin, const ClusterDescription& c
                            : AddWaitingPartitions(*sender, topics, of_applications, &facts->partitions);
 }
 
-}  // namespace
-
-std::vector<HealthProblem> CheckHealth(AdminClient& admin) { return CheckHealth(admin, HealthSeverity::kWarning); }
-
-std::vector<HealthProblem> CheckHealth(AdminClient& admin, HealthSeverity least) {
+std::vector<HealthProblem> SurveyCluster(AdminClient& admin, HealthSeverity least) {
   http::ClusterFacts facts;
   const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
   if (!cluster.ok()) {
     (ReasonOf(cluster.status()) == Reason::kNoLeader ? facts.leader : facts.reached) = cluster.status();
+    if (facts.reached.ok()) node::SurveyControllers(admin, &facts).IgnoreError();
     return http::FindProblems(facts, least);
   }
   for (const BrokerDescription& broker : cluster->brokers) {
@@ -147,8 +149,8 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin, HealthSeverity least)
   if (quorum.ok()) facts.quorum = *std::move(quorum);
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
   if (topics.ok()) {
-    const auto adding = facts.leader.ok() ? ListAddingReplicas(admin) : AddingReplicas();
-    for (const TopicDescription& topic : *topics) AddTopicFacts(topic, adding, &facts.partitions);
+    const auto moving = facts.leader.ok() ? ListMovesUnderWay(admin) : MovesUnderWay();
+    for (const TopicDescription& topic : *topics) AddTopicFacts(topic, moving, &facts.partitions);
   } else if (facts.leader.ok()) {
     facts.reached = topics.status();
   }
@@ -161,15 +163,25 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin, HealthSeverity least)
   absl::Status answered = node::CheckAnswered("DescribeFeatures", features.status());
   if (topics.ok() && facts.leader.ok()) answered.Update(AddApplicationFacts(admin, *cluster, *topics, &facts));
   answered.Update(node::SurveyBrokers(admin, &facts));
-  if (is_quorate) answered.Update(node::SurveyControllers(admin, &facts));
+  if (is_quorate || !facts.leader.ok()) answered.Update(node::SurveyControllers(admin, &facts));
   facts.now = SystemClock()->WallNow();
   std::vector<HealthProblem> problems = http::FindProblems(facts, least);
   // An error usually explains the missing answer. Without one, the answer may have held an error.
   if (!answered.ok() && (problems.empty() || problems.front().severity != HealthSeverity::kError)) {
-    problems.insert(
-        problems.begin(),
-        {"unreachable", absl::StrCat("the check is incomplete, because ", answered.message()), "Repeat the check"});
+    problems.insert(problems.begin(),
+                    MakeProblem("unreachable", absl::StrCat("the check is incomplete, because ", answered.message()),
+                                "Repeat the check"));
   }
+  return problems;
+}
+
+}  // namespace
+
+std::vector<HealthProblem> CheckHealth(AdminClient& admin) { return CheckHealth(admin, HealthSeverity::kWarning); }
+
+std::vector<HealthProblem> CheckHealth(AdminClient& admin, HealthSeverity least) {
+  std::vector<HealthProblem> problems = SurveyCluster(admin, least);
+  for (HealthProblem& problem : problems) problem.blocks = Blocks::kNothing;  // a cluster has no probes
   return problems;
 }
 

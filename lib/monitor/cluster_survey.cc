@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "auth/node_tls.h"
+#include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "client/cluster_client.h"
 #include "client/factories.h"
@@ -32,25 +33,20 @@ absl::StatusOr<int64_t> SurveyConfigs(AdminClient& admin, NodeId broker, http::C
   if (described->empty()) return 0;
   if (!described->front().status.ok()) return described->front().status;
   int64_t reserve = 0;
+  std::map<std::string, std::string> configs;
   for (const ConfigDescription& config : described->front().configs) {
     const std::string value = config.value.value_or("");
     if (config.key == "quorate.data.reserve.bytes" && !absl::SimpleAtoi(value, &reserve)) reserve = 0;
     if (config.key == "process.roles" && absl::StrContains(value, "controller")) {
       for (http::BrokerFacts& known : facts->brokers) known.is_controller |= known.id == broker;
     }
-    if (config.key == kNodeProblemsKey) AddNodeProblems(value, facts);
     if (config.key == kHeldPartitionKey) facts->held_partitions.push_back(value);
-    if (config.key == kHangingCallKey) AddHangingCall(value, facts);
-    if (config.key == kQuorumProblemKey) facts->unready_nodes.push_back(value);
-    if (config.key == kHistoryConflictKey) facts->history_conflicts.push_back(value);
-    for (const absl::string_view kind : {http::kTopicMissing, http::kTopicDiffers}) {
-      if (config.key != absl::StrCat(kDeclarationKeyPrefix, kind)) continue;
-      facts->declaration_problems.push_back(http::DeclarationProblem(kind, value));
-    }
+    configs.emplace(config.key, value);
     if (const auto certificate = ParseCertificateConfig(broker, config.key, value)) {
       facts->certificates.push_back(*certificate);
     }
   }
+  AddConfigProblems(broker, configs, facts);
   return reserve;
 }
 
@@ -121,9 +117,23 @@ void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers
 
 }  // namespace
 
-void AddHangingCall(absl::string_view description, http::ClusterFacts* facts) {
-  facts->shard_problems.push_back(
-      {"data_plane_hangs", ReadableText(description), "Restart that node, or raise its data_plane_stall"});
+void AddConfigProblems(NodeId node, const std::map<std::string, std::string>& configs, http::ClusterFacts* facts) {
+  if (const auto list = configs.find(kNodeProblemsKey); list != configs.end()) AddNodeProblems(list->second, facts);
+  const auto add = [&](const std::string& key, absl::string_view kind) {
+    const auto found = configs.find(key);
+    if (found == configs.end()) return;
+    HealthProblem problem = OfNodePart(NodePart::kControllers, MakeProblem(kind, ReadableText(found->second)));
+    const auto is_listed = [&](const http::NodeProblem& known) {
+      return known.node == node && known.problem.kind == problem.kind;
+    };
+    if (std::ranges::none_of(facts->node_problems, is_listed))
+      facts->node_problems.push_back({node, std::move(problem)});
+  };
+  add(kHangingCallKey, "data_plane_hangs");
+  add(kQuorumProblemKey, "not_voting/node");
+  add(kHistoryConflictKey, "history_conflict/node");
+  add(absl::StrCat(kDeclarationKeyPrefix, "topic_missing"), "topic_missing/deleted");
+  add(absl::StrCat(kDeclarationKeyPrefix, "topic_differs"), "topic_differs");
 }
 
 absl::Status CheckAnswered(absl::string_view call, const absl::Status& result) {

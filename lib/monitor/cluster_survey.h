@@ -7,6 +7,9 @@
 #ifndef QUORATE_MONITOR_CLUSTER_SURVEY_H_
 #define QUORATE_MONITOR_CLUSTER_SURVEY_H_
 
+#include <map>
+#include <string>
+
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "http/cluster_facts.h"
@@ -25,9 +28,10 @@ inline constexpr char kQuorumProblemKey[] = "quorate.quorum.problem";
 inline constexpr char kHistoryConflictKey[] = "quorate.history.conflict";
 // Present while a call of the data plane hangs, which it names.
 inline constexpr char kHangingCallKey[] = "quorate.hanging.call";
-void AddHangingCall(absl::string_view description, http::ClusterFacts* facts);
 // The kind of a problem of the declared topics completes this key.
 inline constexpr char kDeclarationKeyPrefix[] = "quorate.declared.";
+// Adds the problems in a node's configs. Releases before 1.0 have some of them only under the keys above.
+void AddConfigProblems(NodeId node, const std::map<std::string, std::string>& configs, http::ClusterFacts* facts);
 
 // Queries the unfenced brokers. Records their disks, roles and topics' sizes in `facts`, and whether each broker
 // responded.
@@ -37,7 +41,7 @@ inline constexpr char kDeclarationKeyPrefix[] = "quorate.declared.";
 //
 // Returns an error if `facts` is incomplete because a request got no answer.
 absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
-// Likewise adds the problems that the dedicated controllers have found in themselves.
+// Likewise adds the problems that the responding node and the dedicated controllers have found in themselves.
 absl::Status SurveyControllers(AdminClient& admin, http::ClusterFacts* facts);
 
 // Returns an error if the request `call` failed for a reason that passes. A server that lacks the request, or a user

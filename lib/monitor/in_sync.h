@@ -1,26 +1,25 @@
 // File: monitor/in_sync.h
 //
-// The check behind /health/in-sync, which paces a rolling restart.
+// The rules of /health/in-sync that need current metadata.
 //
-// Any thread may call the function, except those that complete requests.
+// Pure functions.
 #ifndef QUORATE_MONITOR_IN_SYNC_H_
 #define QUORATE_MONITOR_IN_SYNC_H_
 
 #include <cstdint>
+#include <vector>
 
-#include "absl/status/status.h"
 #include "http/routes.h"
-#include "quorate/environment.h"
+#include "quorate/health.h"
+#include "quorate/metadata.h"
 #include "quorate/types.h"
-#include "requests/requests.h"
 
 namespace quorate::node {
 
-// Returns OK if the node `self` has current metadata, and is in the ISR of each of its partitions that has a leader.
-// With SyncScope::kCluster, the quorum and all replicated partitions must also stay writable if any one node stops.
-// `fallback_min_isr` is as for http::MinIsrOf. Blocks for up to four seconds while it asks the quorum's leader.
-absl::Status CheckInSync(NodeId self, http::SyncScope scope, int32_t fallback_min_isr, requests::Requests* requests,
-                         Clock* clock);
+// Reports a led partition whose ISR lacks the node `self`. With SyncScope::kCluster, it also reports one that can't
+// spare a node, and a voter whose broker isn't active. `fallback_min_isr` is as for http::MinIsrOf.
+std::vector<HealthProblem> FindMissingCopies(const MetadataImage& image, NodeId self, http::SyncScope scope,
+                                             const std::vector<ReplicaStatus>& voters, int32_t fallback_min_isr);
 
 }  // namespace quorate::node
 

@@ -28,6 +28,7 @@ class Plane;
 namespace quorate::node {
 
 class AccessControl;
+class NodeHealth;
 
 // The listener at ClusterMemberOptions::address. The pointers are valid until MemberParts::stop_calls has returned.
 struct InstancePort {
@@ -44,6 +45,7 @@ struct InstancePort {
 struct MemberParts {
   std::string cluster_name = {};  // a worker has no directory to read it from
   bool is_worker = false;
+  bool has_data_planes = true;              // they need the controllers
   std::vector<FeatureRange> features = {};  // for the registration (metadata/hosting.h)
   std::shared_ptr<DataPlane> plane = {};
   std::function<std::vector<HealthProblem>(const MetadataImage& image)> topic_problems = {};
@@ -54,7 +56,7 @@ struct MemberParts {
   std::function<void()> stop_calls = {};
   // The node sets these two, and they work as long as it exists.
   std::function<MetadataImagePtr()> image = {};
-  std::function<std::vector<HealthProblem>()> shard_problems = {};
+  const NodeHealth* health = nullptr;
 };
 
 }  // namespace quorate::node

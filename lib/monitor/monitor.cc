@@ -1,6 +1,7 @@
 #include "monitor/monitor.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -8,11 +9,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "auth/issuer_problems.h"
 #include "auth/node_tls.h"
 #include "base/endpoint_text.h"
 #include "base/metrics_builder.h"
-#include "base/problem_list.h"
+#include "base/probes.h"
+#include "base/problem_kinds.h"
 #include "base/recent_problems.h"
 #include "base/utf8.h"
 #include "client/cluster_client.h"
@@ -20,7 +21,6 @@
 #include "config/option_fields.h"
 #include "http/routes.h"
 #include "metadata/hosting.h"
-#include "monitor/in_sync.h"
 #include "monitor/member_parts.h"
 #include "monitor/node_problems.h"
 #include "net/tls_context.h"
@@ -59,19 +59,32 @@ std::vector<http::BrokerFacts> BrokersOf(const MetadataImage& image) {
   return brokers;
 }
 
-void AddHistoryFacts(const NodeStatus& status, NodeId leader, http::ClusterFacts* facts) {
-  if (leader != kNoNode && !status.quorum_problem.empty()) facts->unready_nodes = {status.quorum_problem};
-  if (!status.history_conflict.empty()) facts->history_conflicts = {status.history_conflict};
-}
-
-// The ISRs hide these errors until the next write or the next restart.
-bool HidesBehindIsrs(const HealthProblem& problem) {
-  return problem.severity == HealthSeverity::kError &&
-         (problem.kind == "disk_full" || problem.kind == "disk_offline" || problem.kind == "certificate_expiring");
-}
-
-int32_t FileMinIsr(const NodeOptions& options) {
-  return static_cast<int32_t>(config::BrokerNumber(options.properties, "min.insync.replicas"));
+void AddSurveyedFacts(const http::ClusterFacts& survey, const QuorumDescription& own, http::ClusterFacts& facts) {
+  facts.topic_bytes = survey.topic_bytes;
+  facts.long_transactions = survey.long_transactions;
+  facts.damaged_leaders = survey.damaged_leaders;
+  facts.refusing_leaders = survey.refusing_leaders;
+  facts.held_partitions = survey.held_partitions;
+  for (const http::NodeProblem& reported : survey.node_problems) {
+    if (reported.node != own.self.id) facts.node_problems.push_back(reported);
+  }
+  if (!facts.quorum.has_value() && survey.quorum.has_value() && survey.quorum->epoch == own.epoch) {
+    facts.quorum = survey.quorum;
+  }
+  for (http::BrokerFacts& broker : facts.brokers) {
+    if (broker.id == own.self.id || broker.fenced) continue;
+    for (const http::BrokerFacts& surveyed : survey.brokers) {
+      if (surveyed.id != broker.id) continue;
+      broker.reached = surveyed.reached;
+      broker.is_controller = surveyed.is_controller;
+    }
+    for (const http::DiskFacts& disk : survey.disks) {
+      if (disk.node == broker.id) facts.disks.push_back(disk);
+    }
+    for (const http::CertificateFacts& certificate : survey.certificates) {
+      if (certificate.node == broker.id) facts.certificates.push_back(certificate);
+    }
+  }
 }
 
 }  // namespace
@@ -84,20 +97,20 @@ absl::Status Monitor::Start(bool has_sockets) {
     cluster_ = IsMadeFromText(cluster) ? ReadClusterName(dependencies_.files, options_.metadata_dir()).value_or("")
                                        : cluster.ToString();
     if (dependencies_.member != nullptr) cluster_ = dependencies_.member->cluster_name;
-    const bool has_groups = dependencies_.member != nullptr && dependencies_.member->raft != nullptr;
-    if (has_sockets && (!options_.is_broker || has_groups || dependencies_.log_sink->Enabled(LogLevel::kWarning))) {
+    const bool is_member = dependencies_.member != nullptr;
+    if (has_sockets && (!options_.is_broker || is_member || dependencies_.log_sink->Enabled(LogLevel::kWarning)))
       watcher_ = dependencies_.executors->MakeSerial("quorate-monitor");
-    }
   }
   WatchAfter(kWatchInterval);
   if (options_.http_listener.empty()) return absl::OkStatus();
   absl::StatusOr<Endpoint> bind = ParseAddress(options_.http_listener, true);
   if (!bind.ok()) return bind.status();
-  const http::Sources sources{.live = [this] { return sources_.node->status().fault; },
-                              .ready = [this] { return Readiness(sources_.node->status()); },
-                              .in_sync = [this](http::SyncScope scope) { return InSync(scope); },
-                              .snapshot = [this] { return TakeSnapshot(kScrapeWaitMax, GroupScope::kAll); },
-                              .metrics = [this] { return TakeSnapshot(kScrapeWaitMax).metrics; }};
+  const http::Sources sources{
+      .live = [this] { return sources_.node->status().fault; },
+      .ready = [this] { return sources_.health->Readiness(); },
+      .in_sync = [this](http::SyncScope scope) { return AwaitInSync(scope, absl::ZeroDuration()); },
+      .snapshot = [this] { return TakeSnapshot(kScrapeWaitMax, GroupScope::kAll); },
+      .metrics = [this] { return TakeSnapshot(kScrapeWaitMax).metrics; }};
   absl::StatusOr<std::unique_ptr<http::Listener>> listener =
       config::ListenDualStack(*bind, options_, [&](const Endpoint& address) {
         return http::Listener::Start(
@@ -117,6 +130,7 @@ absl::Status Monitor::Start(bool has_sockets) {
 }
 
 void Monitor::Stop() {
+  sources_.health->NoteStopped();
   // Destroy the executors and the listener without holding mutex_, because their threads take mutex_.
   std::unique_ptr<Executor> surveyor;
   std::unique_ptr<Executor> watcher;
@@ -146,6 +160,7 @@ std::optional<Endpoint> Monitor::http_endpoint() const {
 // ---- Reports to others ----
 
 void Monitor::AddOwnConfigs(config::Values* configs) const {
+  // Earlier releases have published these keys beside the list.
   const NodeStatus status = sources_.node->status();
   if (!status.quorum_problem.empty()) configs->emplace(kQuorumProblemKey, status.quorum_problem);
   if (!status.history_conflict.empty()) configs->emplace(kHistoryConflictKey, status.history_conflict);
@@ -154,102 +169,70 @@ void Monitor::AddOwnConfigs(config::Values* configs) const {
       configs->emplace(kDeclarationKeyPrefix + problem.kind, problem.message);
     }
   }
-  const std::vector<HealthProblem> problems = sources_.problems();
+  const std::vector<HealthProblem> problems = sources_.health->Problems();
   if (!problems.empty()) configs->emplace(kNodeProblemsKey, EncodeNodeProblems(options_.id, problems));
 }
 
-std::string Monitor::DescribeAsController() const {
+std::string Monitor::DescribeProblems() const {
   http::ClusterFacts facts;
-  {
-    const MutexLock lock(mutex_);
-    facts = watched_;
-  }
+  if (const MutexLock lock(mutex_); !options_.is_broker) facts = watched_;
   facts.now = dependencies_.clock->WallNow();
-  const NodeStatus status = sources_.node->status();
-  AddHistoryFacts(status, status.leadership.leader, &facts);
-  std::vector<HealthProblem> problems = http::FindProblems(facts);
-  AppendProblems(sources_.problems(), &problems);
+  std::vector<HealthProblem> problems = sources_.health->Problems();
+  AppendProblems(http::FindProblems(facts), &problems);
   return EncodeNodeProblems(options_.id, problems);
+}
+
+// ---- The next stop ----
+
+absl::Status Monitor::AwaitInSync(http::SyncScope scope, absl::Duration timeout) {
+  const auto own = [&] {
+    std::vector<HealthProblem> problems = sources_.health->Problems();
+    if (scope == http::SyncScope::kNode) std::erase_if(problems, std::not_fn(FailsOwnSync));
+    return problems;
+  };
+  return AwaitProbe(Blocks::kNextStop, timeout, [&](absl::Duration patience) {
+    const std::vector<HealthProblem> problems = CheckInSync(
+        own, [&] { return sources_.health->CallRoll(scope, patience); }, patience);
+    return scope == http::SyncScope::kCluster && ProbeResult(problems, Blocks::kNextStop).ok() ? SurveyNow(patience)
+                                                                                               : problems;
+  });
+}
+
+// The roll calls reach only the nodes with a voter. The page's survey may be older than the last stop, so this is one
+// of its own.
+std::vector<HealthProblem> Monitor::SurveyNow(absl::Duration patience) {
+  const QuorumDescription quorum = sources_.node->DescribeQuorum();
+  const MetadataImagePtr image = sources_.node->image();
+  http::ClusterFacts facts = OwnFacts(quorum);
+  facts.brokers = BrokersOf(*image);
+  const auto is_other = [this](const http::BrokerFacts& broker) { return broker.id != options_.id && !broker.fenced; };
+  const bool is_alone =
+      options_.is_controller && quorum.voters.size() == 1 && std::ranges::none_of(facts.brokers, is_other);
+  if (const MutexLock lock(mutex_); !has_sockets_ || is_alone) return http::FindProblems(facts);
+  const SurveyTarget target = ChooseSurveyTarget(*image, options_, quorum.leader_endpoint);
+  const absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::CreateTcp(SurveyOptions(target, patience));
+  if (!admin.ok()) return http::FindProblems(facts);
+  http::ClusterFacts survey{.brokers = facts.brokers};
+  if (absl::StatusOr<QuorumDescription> led = (*admin)->DescribeQuorum(); led.ok()) survey.quorum = *std::move(led);
+  if (target.problem.empty()) facts.reached = SurveyBrokers(**admin, &survey);
+  if (survey.quorum.has_value()) facts.reached.Update(SurveyControllers(**admin, &survey));
+  AddSurveyedFacts(survey, quorum, facts);
+  return http::FindProblems(facts);
 }
 
 // ---- Snapshots ----
 
-// Fails while a listener hasn't been able to admit its clients since the start, so that a rolling restart stops here
-// (K-B241). A cause that arises later may strike all nodes at once, and must not take their other listeners away.
-absl::Status Monitor::CheckAdmitsClients() const {
-  for (const http::CertificateFacts& certificate : sources_.certificates()) {
-    const bool is_early = certificate.IsEarly(dependencies_.clock->WallNow());
-    if (!is_early && (certificate.is_trust_store || certificate.not_after > started_at_)) continue;
-    return absl::UnavailableError(absl::StrCat("the certificate of listener ", certificate.listener,
-                                               is_early ? " isn't valid yet" : " has expired"));
-  }
-  const std::string causes = WhatBlocks(IssuerProblems(options_), Blocks::kReadiness);
-  return causes.empty() ? absl::OkStatus() : absl::UnavailableError(causes);
+AdminClientOptions Monitor::SurveyOptions(const SurveyTarget& target, absl::Duration timeout) const {
+  return {.servers = target.servers, .timeout = timeout, .security = options_.security.Of(target.listener).outgoing()};
 }
 
-absl::Status Monitor::Readiness(const NodeStatus& status) const {
-  if (!status.fault.ok()) return status.fault;
-  if (!status.running) return absl::UnavailableError("the node is starting");
-  if (absl::Status admits = CheckAdmitsClients(); !admits.ok()) return admits;
-  // Raft groups serve without the controllers.
-  const bool lacks_controllers = status.leadership.leader == kNoNode || !status.broker_problem.ok();
-  if (const auto serves = sources_.raft->Serves(); serves.has_value() && (!serves->ok() || lacks_controllers))
-    return *serves;
-  if (status.leadership.leader == kNoNode) {
-    return absl::UnavailableError(status.history_conflict.empty() ? "the quorum has no leader"
-                                                                  : status.history_conflict);
-  }
-  if (!status.quorum_problem.empty()) return absl::UnavailableError(status.quorum_problem);
-  if (!options_.is_broker) return absl::OkStatus();
-  if (status.broker != BrokerState::kRunning) {
-    return absl::UnavailableError(absl::StrCat("the broker's state is ", ToString(status.broker)));
-  }
-  // The state changes only with the controller's responses, so a broker that is cut off never leaves kRunning.
-  if (!status.broker_problem.ok()) {
-    return absl::UnavailableError(absl::StrCat("the broker's heartbeat fails: ", status.broker_problem.message()));
-  }
-  const MetadataImagePtr image = sources_.node->image();
-  if (dependencies_.member != nullptr) {
-    const std::string missing = WhatBlocks(dependencies_.member->topic_problems(*image), Blocks::kReadiness);
-    if (!missing.empty()) return absl::UnavailableError(missing);
-  }
-  const BrokerInfo* const broker = image->FindBroker(options_.id);
-  if (broker != nullptr && broker->epoch == status.broker_epoch && broker->active()) return absl::OkStatus();
-  return absl::UnavailableError("the broker is fenced");
-}
-
-absl::Status Monitor::InSync(http::SyncScope scope) {
-  if (absl::Status ready = Readiness(sources_.node->status()); !ready.ok()) return ready;
-  absl::Status in_sync =
-      CheckInSync(options_.id, scope, FileMinIsr(options_), sources_.requests(), dependencies_.clock);
-  if (!in_sync.ok() || scope != http::SyncScope::kCluster) return in_sync;
-  const http::Snapshot snapshot = TakeSnapshot(kSurveyTimeout);
-  for (const HealthProblem& problem : snapshot.problems) {
-    if (HidesBehindIsrs(problem)) return absl::UnavailableError(problem.message);
-  }
-  for (const auto& [node, problem] : snapshot.facts.node_problems) {
-    if (problem.blocks != Blocks::kNothing)
-      return absl::UnavailableError(absl::StrCat("on node ", node.value(), ", ", problem.message));
-  }
-  return in_sync;
-}
-
-http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const {
+http::ClusterFacts Monitor::OwnFacts(const QuorumDescription& quorum) const {
   http::ClusterFacts facts;
-  if (status.running && quorum.leader == kNoNode) {
-    facts.leader = absl::UnavailableError(quorum.not_ready);
-  }
-  AddHistoryFacts(status, quorum.leader, &facts);
-  sources_.raft->Survey();
-  for (HealthProblem& problem : sources_.problems()) facts.node_problems.push_back({options_.id, std::move(problem)});
+  for (HealthProblem& problem : sources_.health->Problems())
+    facts.node_problems.push_back({options_.id, std::move(problem)});
   if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
-  const MemberParts* const member = dependencies_.member.get();
-  if (member != nullptr && status.broker == BrokerState::kRunning) {
-    facts.declaration_problems = member->topic_problems(*sources_.node->image());
-  }
-  if (member == nullptr || !member->is_worker) facts.disks = sources_.disks();
-  if (sources_.shard_problems != nullptr) facts.shard_problems = sources_.shard_problems();
-  facts.certificates = sources_.certificates();
+  if (dependencies_.member == nullptr || !dependencies_.member->is_worker) facts.disks = sources_.disks();
+  facts.certificates = sources_.health->certificates();
   facts.now = dependencies_.clock->WallNow();
   return facts;
 }
@@ -260,7 +243,7 @@ http::PartitionFacts Monitor::PartitionsOf(const MetadataImage& image) {
     const MutexLock lock(mutex_);
     if (partitions_.has_value() && partitions_->first == image.digest()) return partitions_->second;
   }
-  http::PartitionFacts facts = http::PartitionFacts::Of(image, FileMinIsr(options_));
+  http::PartitionFacts facts = http::PartitionFacts::Of(image, sources_.health->file_min_isr());
   const MutexLock lock(mutex_);
   partitions_.emplace(image.digest(), facts);
   return facts;
@@ -270,11 +253,11 @@ http::Snapshot Monitor::TakeSnapshot(absl::Duration wait_max, GroupScope scope) 
   const NodeStatus status = sources_.node->status();
   http::Snapshot snapshot;
   snapshot.self = options_.id;
-  snapshot.ready = Readiness(status);
+  snapshot.ready = sources_.health->Readiness();
   snapshot.image = sources_.node->image();
-  snapshot.fallback_min_isr = FileMinIsr(options_);
+  snapshot.fallback_min_isr = sources_.health->file_min_isr();
   snapshot.own_quorum = sources_.node->DescribeQuorum();
-  snapshot.facts = OwnFacts(status, snapshot.own_quorum);
+  snapshot.facts = OwnFacts(snapshot.own_quorum);
   snapshot.is_stale = snapshot.own_quorum.leader == kNoNode;
   snapshot.facts.brokers = BrokersOf(*snapshot.image);
   snapshot.facts.lists_all_brokers = !snapshot.is_stale && snapshot.image->provenance().end > Offset(0);
@@ -291,7 +274,7 @@ http::Snapshot Monitor::TakeSnapshot(absl::Duration wait_max, GroupScope scope) 
   CollectCluster(snapshot, status, &metrics);
   CollectLag(snapshot.groups, options_.id, &metrics);
   snapshot.metrics = metrics.Take();
-  sources_.raft->AddMetrics(&snapshot.metrics);
+  sources_.health->plane().AddMetrics(&snapshot.metrics);
   return snapshot;
 }
 
@@ -319,7 +302,7 @@ void Monitor::AddSurvey(absl::Duration wait_max, GroupScope scope, http::Snapsho
     snapshot->groups = groups_;
     if (groups_scope_ < scope && groups_.problem.empty()) snapshot->groups.problem = "the survey hasn't finished";
   }
-  if (HasRecentSurvey()) AddSurveyedFacts(snapshot);
+  if (HasRecentSurvey()) AddSurveyedFacts(survey_, snapshot->own_quorum, snapshot->facts);
 }
 
 void Monitor::AwaitSurvey(absl::Duration wait_max, GroupScope scope, const SurveyTarget& target) {
@@ -343,47 +326,11 @@ void Monitor::AwaitSurvey(absl::Duration wait_max, GroupScope scope, const Surve
   }
 }
 
-void Monitor::AddSurveyedFacts(http::Snapshot* snapshot) const {
-  http::ClusterFacts& facts = snapshot->facts;
-  facts.topic_bytes = survey_.topic_bytes;
-  facts.long_transactions = survey_.long_transactions;
-  facts.damaged_leaders = survey_.damaged_leaders;
-  facts.refusing_leaders = survey_.refusing_leaders;
-  facts.held_partitions = survey_.held_partitions;
-  for (const http::NodeProblem& reported : survey_.node_problems) {
-    if (reported.node != options_.id) facts.node_problems.push_back(reported);
-  }
-  if (facts.unready_nodes.empty()) facts.unready_nodes = survey_.unready_nodes;
-  if (facts.history_conflicts.empty()) facts.history_conflicts = survey_.history_conflicts;
-  if (facts.declaration_problems.empty()) facts.declaration_problems = survey_.declaration_problems;
-  if (!facts.quorum.has_value() && survey_.quorum.has_value() && survey_.quorum->epoch == snapshot->own_quorum.epoch) {
-    facts.quorum = survey_.quorum;
-  }
-  for (http::BrokerFacts& broker : facts.brokers) {
-    if (broker.id == options_.id || broker.fenced) continue;
-    for (const http::BrokerFacts& surveyed : survey_.brokers) {
-      if (surveyed.id != broker.id) continue;
-      broker.reached = surveyed.reached;
-      broker.is_controller = surveyed.is_controller;
-    }
-    for (const http::DiskFacts& disk : survey_.disks) {
-      if (disk.node == broker.id) facts.disks.push_back(disk);
-    }
-    for (const http::CertificateFacts& certificate : survey_.certificates) {
-      if (certificate.node == broker.id) facts.certificates.push_back(certificate);
-    }
-  }
-}
-
 // Publishes the health facts before querying the consumer groups, because those queries may take much longer.
 void Monitor::Survey(const SurveyTarget& target, GroupScope scope) {
   if (target != target_ || admin_ == nullptr) {
     target_ = target;
-    const auto options = [&] {
-      return AdminClientOptions{.servers = target.servers,
-                                .timeout = kSurveyTimeout,
-                                .security = options_.security.Of(target.listener).outgoing()};
-    };
+    const auto options = [&] { return SurveyOptions(target, kSurveyTimeout); };
     absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::CreateTcp(options());
     groups_client_ = admin.ok() ? std::make_shared<client::ClusterClient>(options()) : nullptr;
     admin_ = admin.ok() ? *std::move(admin) : nullptr;
@@ -424,18 +371,17 @@ void Monitor::CollectCluster(const http::Snapshot& snapshot, const NodeStatus& s
   out->Gauge("quorate_node_info", 1, snapshot.cluster, absl::StrCat(options_.id.value()));
   out->Gauge("quorate_node_ready", snapshot.ready.ok());
   // The quorum, and nodes of a later release, report kinds of their own. Alerts must see those too.
-  std::vector<http::ProblemKind> kinds(std::begin(http::kProblemKinds), std::end(http::kProblemKinds));
-  for (const HealthProblem& problem : snapshot.problems) {
-    if (std::ranges::count(kinds, absl::string_view(problem.kind), &http::ProblemKind::name) == 0)
-      kinds.push_back({problem.kind, problem.severity});
-  }
-  for (const http::ProblemKind& kind : kinds) {
-    const auto count = std::ranges::count(snapshot.problems, std::string(kind.name), &HealthProblem::kind);
+  std::map<absl::string_view, std::pair<HealthSeverity, int64_t>> kinds;
+  for (const ProblemKind& kind : KindsOfNodes()) kinds.try_emplace(kind.name(), kind.severity, 0);
+  for (const HealthProblem& problem : snapshot.problems)
+    ++kinds.try_emplace(problem.kind, problem.severity, 0).first->second.second;
+  for (const auto& [kind, found] : kinds) {
+    const auto [severity, count] = found;
     if (count == 0 && snapshot.is_stale) continue;  // unknown
-    if (kind.severity == HealthSeverity::kNotice) {
-      out->Gauge("quorate_health_notices", count, kind.name);
+    if (severity == HealthSeverity::kNotice) {
+      out->Gauge("quorate_health_notices", count, kind);
     } else {
-      out->Gauge("quorate_health_problems", count, kind.name);
+      out->Gauge("quorate_health_problems", count, kind);
     }
   }
   out->Gauge("quorate_controller_active", status.active_controller);
@@ -484,7 +430,7 @@ void Monitor::WatchAfter(absl::Duration delay) {
 void Monitor::Watch() {
   constexpr int kIdleFactor = 20;  // pause for this multiple of the scan's duration, to limit CPU use
   const NodeStatus status = sources_.node->status();
-  http::ClusterFacts facts = OwnFacts(status, sources_.node->DescribeQuorum());
+  http::ClusterFacts facts = OwnFacts(sources_.node->DescribeQuorum());
   {
     const MutexLock lock(mutex_);
     watched_.disks = facts.disks;
@@ -499,7 +445,10 @@ void Monitor::Watch() {
     facts.unconfirmed_recovery = image->has_unconfirmed_recovery();
   }
   const absl::Duration scan = dependencies_.clock->Now() - began;
-  LogProblems(http::FindProblems(facts), status.active_controller);
+  // A long start, a halt and a shutdown have log lines of their own.
+  if (status.running && status.fault.ok() && !stopped_)
+    LogProblems(http::FindProblems(facts), status.active_controller);
+  sources_.health->AskForClocks();
   sources_.flush_audit();
   WatchAfter(std::clamp(scan * kIdleFactor, kWatchInterval, kProblemLogInterval));
 }
@@ -509,9 +458,10 @@ void Monitor::LogProblems(const std::vector<HealthProblem>& problems, bool is_ac
   // A node that has just stopped being the active controller no longer checks brokers and partitions. Their problems
   // then disappear from `problems`, although they may persist. The node must not log those problems as ended.
   const bool resigned = std::exchange(was_active_, is_active) && !is_active;
-  for (const http::ProblemKind& row : http::kProblemKinds) {
-    const std::string kind(row.name);
-    LoggedProblem& logged = logged_[kind];
+  for (const HealthProblem& problem : problems) logged_.try_emplace(problem.kind);
+  for (auto& entry : logged_) {
+    const std::string& kind = entry.first;
+    LoggedProblem& logged = entry.second;
     const auto is_kind = [&kind](const HealthProblem& problem) { return problem.kind == kind; };
     if (std::none_of(problems.begin(), problems.end(), is_kind)) {
       if (std::exchange(logged, {}).checks >= kChecksBeforeLogging && !resigned) {

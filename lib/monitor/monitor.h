@@ -32,11 +32,10 @@
 #include "http/snapshot.h"
 #include "monitor/cluster_survey.h"
 #include "monitor/group_lag.h"
+#include "monitor/node_health.h"
 #include "monitor/survey_target.h"
 #include "quorate/admin_client.h"
 #include "quorate/node.h"
-#include "raft_topics/plane_health.h"
-#include "requests/requests.h"
 
 namespace quorate::node {
 
@@ -46,15 +45,10 @@ class Monitor {
   // node is still starting.
   struct Sources {
     const Node* node = nullptr;
-    std::function<void()> flush_audit = {};              // runs with each periodic check
-    std::function<requests::Requests*()> requests = {};  // call it only once the node runs
+    std::function<void()> flush_audit = {};  // runs with each periodic check
     std::function<std::vector<http::DiskFacts>()> disks = {};
-    std::function<std::vector<http::CertificateFacts>()> certificates = {};
     std::function<void(MetricsBuilder*)> collect = {};
-    std::function<std::vector<HealthProblem>()> shard_problems = {};  // may be null
-    // What the node's components have found. A problem that blocks anything fails /health/in-sync on every node.
-    std::function<std::vector<HealthProblem>()> problems = {};
-    raft_topics::PlaneHealth* raft = nullptr;  // never null
+    NodeHealth* health = nullptr;
   };
 
   // `options` and `dependencies` must outlive the monitor.
@@ -76,8 +70,11 @@ class Monitor {
   [[nodiscard]] std::optional<Endpoint> http_endpoint() const;
   // Adds the read-only configs by which health checks learn of this node's problems.
   void AddOwnConfigs(config::Values* configs) const;
-  // A dedicated controller's problems, in the text of node_problems.h. It doesn't wait for a disk.
-  [[nodiscard]] std::string DescribeAsController() const;
+  // This node's problems, in the text of node_problems.h. A dedicated controller adds those of its disk and its
+  // certificates, which no other request shows, without waiting for that disk.
+  [[nodiscard]] std::string DescribeProblems() const;
+  // As Node::WaitUntilInSync.
+  absl::Status AwaitInSync(http::SyncScope scope, absl::Duration timeout);
 
  private:
   struct LoggedProblem {
@@ -85,15 +82,13 @@ class Monitor {
     Instant log_again_at = {};
   };
 
-  [[nodiscard]] absl::Status Readiness(const NodeStatus& status) const;
-  [[nodiscard]] absl::Status CheckAdmitsClients() const;
-  [[nodiscard]] absl::Status InSync(http::SyncScope scope);
-  [[nodiscard]] http::ClusterFacts OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const;
+  std::vector<HealthProblem> SurveyNow(absl::Duration patience);
+  [[nodiscard]] AdminClientOptions SurveyOptions(const SurveyTarget& target, absl::Duration timeout) const;
+  [[nodiscard]] http::ClusterFacts OwnFacts(const QuorumDescription& quorum) const;
   http::PartitionFacts PartitionsOf(const MetadataImage& image);
   [[nodiscard]] bool HasRecentSurvey() const QUORATE_REQUIRES(mutex_);
   void AddSurvey(absl::Duration wait_max, GroupScope scope, http::Snapshot* snapshot);
   void AwaitSurvey(absl::Duration wait_max, GroupScope scope, const SurveyTarget& target) QUORATE_REQUIRES(mutex_);
-  void AddSurveyedFacts(http::Snapshot* snapshot) const QUORATE_REQUIRES(mutex_);
   void Survey(const SurveyTarget& target, GroupScope scope);
   void CollectCluster(const http::Snapshot& snapshot, const NodeStatus& status, MetricsBuilder* out) const;
   void WatchAfter(absl::Duration delay);
@@ -103,7 +98,6 @@ class Monitor {
   const NodeOptions& options_;
   const NodeDependencies& dependencies_;
   const Sources sources_;
-  const absl::Time started_at_ = dependencies_.clock->WallNow();
   std::atomic<bool> stopped_{false};  // set with the lock held
 
   mutable Mutex mutex_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -10,7 +11,9 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/mutex.h"
+#include "base/problem_kinds.h"
 #include "base/utf8.h"
+#include "monitor/cluster_survey.h"
 
 namespace quorate::node {
 namespace {
@@ -24,22 +27,27 @@ std::string AsProblemField(absl::string_view text) {
   return ReadableText(absl::StrReplaceAll(text.substr(0, kFieldBytesMax), {{"\t", " "}, {"\n", " "}}));
 }
 
+struct AskedController {
+  Endpoint endpoint;
+  NodeId voter = kNoNode;  // any other address may be that of a retired node
+};
+
 // A controller without a seat isn't in the voter set, so the configuration's addresses count too.
-std::map<std::string, Endpoint> DedicatedControllers(const Node& node, const NodeOptions& options) {
-  std::map<std::string, Endpoint> by_address;
-  for (const Endpoint& server : options.bootstrap_servers) by_address[server.Address()] = server;
+std::map<std::string, AskedController> DedicatedControllers(const Node& node, const NodeOptions& options) {
+  std::map<std::string, AskedController> by_address;
+  for (const Endpoint& server : options.bootstrap_servers) by_address[server.Address()] = {server};
   const MetadataImagePtr image = node.image();
-  const auto consider = [&](NodeId id, const std::vector<Endpoint>& endpoints) {
+  const auto consider = [&](NodeId id, const std::vector<Endpoint>& endpoints, bool votes) {
     if (endpoints.empty()) return;
-    if (image->FindBroker(id) == nullptr) {
-      by_address[endpoints.front().Address()] = endpoints.front();
+    if (id != options.id && image->FindBroker(id) == nullptr) {
+      by_address[endpoints.front().Address()] = {endpoints.front(), votes ? id : kNoNode};
     } else {
       by_address.erase(endpoints.front().Address());
     }
   };
-  for (const Voter& voter : options.static_voters) consider(voter.key.id, voter.endpoints);
+  for (const Voter& voter : options.static_voters) consider(voter.key.id, voter.endpoints, /*votes=*/false);
   const QuorumDescription quorum = node.DescribeQuorum();
-  for (const ReplicaStatus& voter : quorum.voters) consider(voter.key.id, voter.endpoints);
+  for (const ReplicaStatus& voter : quorum.voters) consider(voter.key.id, voter.endpoints, /*votes=*/true);
   return by_address;
 }
 
@@ -65,6 +73,8 @@ std::string EncodeNodeProblems(NodeId node, const std::vector<HealthProblem>& pr
 }
 
 void AddNodeProblems(absl::string_view text, http::ClusterFacts* facts) {
+  std::set<NodeId> listed;
+  for (const http::NodeProblem& known : facts->node_problems) listed.insert(known.node);
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     const std::vector<std::string> fields = absl::StrSplit(line, '\t');
     int32_t id = 0;
@@ -77,12 +87,12 @@ void AddNodeProblems(absl::string_view text, http::ClusterFacts* facts) {
     const auto is_same = [&](const http::NodeProblem& known) {
       return known.node == NodeId(id) && known.problem.message == fields[4];
     };
-    if (std::ranges::any_of(facts->node_problems, is_same)) continue;
+    if (listed.contains(NodeId(id)) || std::ranges::any_of(facts->node_problems, is_same)) continue;
     severity = std::clamp(severity, 0, static_cast<int>(HealthSeverity::kError));
     blocks = std::clamp(blocks, 0, static_cast<int>(Blocks::kLiveness));
-    facts->node_problems.push_back(
-        {NodeId(id),
-         {fields[1], fields[4], fields[5], static_cast<HealthSeverity>(severity), static_cast<Blocks>(blocks)}});
+    facts->node_problems.push_back({NodeId(id),
+                                    {ReadableText(fields[1]), ReadableText(fields[4]), ReadableText(fields[5]),
+                                     static_cast<HealthSeverity>(severity), static_cast<Blocks>(blocks)}});
   }
 }
 
@@ -100,24 +110,30 @@ void ServeControllerProblems(RpcServer* port, ClusterId cluster, const security:
                });
 }
 
-void AskControllers(const Node* node, const NodeOptions* options, RpcClient* client,
+void AskControllers(const Node* node, const NodeOptions* options, RpcClient* client, std::string own,
                     absl::AnyInvocable<void(std::string) &&> done) {
-  const std::map<std::string, Endpoint> controllers = DedicatedControllers(*node, *options);
-  if (controllers.empty()) return std::move(done)("");
+  const std::map<std::string, AskedController> controllers = DedicatedControllers(*node, *options);
+  if (controllers.empty()) return std::move(done)(std::move(own));
   const auto answers = std::make_shared<ControllerAnswers>();
-  answers->done = std::move(done);
-  for (const auto& [address, endpoint] : controllers) {
-    client->Call(endpoint, kDescribeProblems, node->status().cluster_id.ToString(), kControllerAnswerMax,
-                 [answers, asked = controllers.size()](const absl::StatusOr<std::string>& answer) {
-                   std::string text;
-                   {
-                     const MutexLock lock(answers->mutex);
-                     if (answer.ok()) answers->text += *answer;
-                     if (++answers->count < asked) return;
-                     text = std::move(answers->text);
-                   }
-                   std::move(answers->done)(std::move(text));
-                 });
+  answers->done = [own = std::move(own), done = std::move(done)](const std::string& text) mutable {
+    std::move(done)(own + text);
+  };
+  for (const auto& [address, controller] : controllers) {
+    client->Call(
+        controller.endpoint, kDescribeProblems, node->status().cluster_id.ToString(), kControllerAnswerMax,
+        [answers, voter = controller.voter, asked = controllers.size()](const absl::StatusOr<std::string>& answer) {
+          std::string text;
+          {
+            const MutexLock lock(answers->mutex);
+            if (answer.ok()) answers->text += *answer;
+            if (voter != kNoNode && !CheckAnswered("", answer.status()).ok())
+              answers->text += EncodeNodeProblems(
+                  voter, {MakeProblem("voter_lost", "the controller doesn't answer, so its problems are unknown")});
+            if (++answers->count < asked) return;
+            text = std::move(answers->text);
+          }
+          std::move(answers->done)(std::move(text));
+        });
   }
 }
 

@@ -26,14 +26,15 @@ namespace quorate::node {
 inline constexpr char kNodeProblemsKey[] = "quorate.node.problems";
 
 std::string EncodeNodeProblems(NodeId node, const std::vector<HealthProblem>& problems);
-// Skips lines that it can't read, and problems that `facts` has already.
+// Skips lines that it can't read, repeated ones, and those of nodes whose list `facts` has already.
 void AddNodeProblems(absl::string_view text, http::ClusterFacts* facts);
 
 // Responds with `describe`'s text to callers that have CLUSTER_ACTION. `authorizer` may be null.
 void ServeControllerProblems(RpcServer* port, ClusterId cluster, const security::Authorizer* authorizer,
                              std::function<std::string()> describe);
-// Joins the texts of the dedicated controllers that respond within a second. `done` runs on any thread.
-void AskControllers(const Node* node, const NodeOptions* options, RpcClient* client,
+// Joins `own` and the texts of the dedicated controllers. A voter that doesn't respond within a second gets a problem
+// for that. `done` runs on any thread.
+void AskControllers(const Node* node, const NodeOptions* options, RpcClient* client, std::string own,
                     absl::AnyInvocable<void(std::string) &&> done);
 
 }  // namespace quorate::node

@@ -35,13 +35,15 @@ struct BundleHeader {
 
 enum class EnvelopeKind : uint8_t {
   kMessage = 1,
-  kGone = 2,        // the sender's replica of the group isn't open
-  kInvitation = 3,  // the addressee is to join the group as an observer
-  kAddress = 4,     // where the sender's host listens; of no group
-  kSearch = 16,     // the sender's replica knows no leader, and asks the addressee to announce itself if it leads
-  kMovedAway = 17,  // the group has committed the removal of the addressee's replica, whose directory the envelope has
-  kApplied = 18,    // answers an invitation with a ReplicaNote
-  kSeatCheck = 19,  // a voter on a full host asks its leader, with a ReplicaNote, whether it was removed
+  kGone = 2,         // the sender's replica of the group isn't open
+  kInvitation = 3,   // the addressee is to join the group as an observer
+  kAddress = 4,      // where the sender's host listens; of no group
+  kSearch = 16,      // the sender's replica knows no leader, and asks the addressee to announce itself if it leads
+  kMovedAway = 17,   // the group has committed the removal of the addressee's replica, whose directory the envelope has
+  kApplied = 18,     // answers an invitation with a ReplicaNote
+  kSeatCheck = 19,   // a voter on a full host asks its leader, with a ReplicaNote, whether it was removed
+  kRollCall = 32,    // host_roll.h; of no group
+  kRollAnswer = 33,  // likewise; the envelope has the asker's process
 };
 
 struct Envelope {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 
 namespace quorate::multiraft {
 
@@ -47,10 +48,7 @@ void Checkup::ReportDuplicate() {
   const NodeId host = parts_.links->FindDuplicate();
   if (std::exchange(duplicate_, host) == host) return;
   if (host == kNoNode) return parts_.problems->Clear(kKind);
-  parts_.problems->Raise({.kind = kKind,
-                          .message = absl::StrCat("two processes claim to be host ", host.value()),
-                          .remedy = "Stop the one that started later.",
-                          .severity = HealthSeverity::kWarning});
+  parts_.problems->Raise(MakeProblem(kKind, absl::StrCat("two processes claim to be host ", host.value())));
 }
 
 void Checkup::TimeWrites() {

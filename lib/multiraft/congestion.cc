@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 
 namespace quorate::multiraft {
 
@@ -46,13 +47,10 @@ std::vector<NodeId> Congestion::Hosts() const {
 HealthProblem Congestion::Problem() const {
   std::string hosts;
   for (const NodeId host : Hosts()) absl::StrAppend(&hosts, hosts.empty() ? "" : " and ", "host ", host.value());
-  return {.kind = kProblem,
-          .message = absl::StrCat("the link to ", hosts,
+  return MakeProblem(kProblem,
+                     absl::StrCat("the link to ", hosts,
                                   " is much slower than this host's other links, so it lets a third host lead the "
-                                  "groups that they share"),
-          .remedy = "Check the network between these hosts. If calls time out here, repeat them at a third host.",
-          .severity = HealthSeverity::kWarning,
-          .blocks = Blocks::kNextStop};
+                                  "groups that they share"));
 }
 
 }  // namespace quorate::multiraft

@@ -52,6 +52,7 @@ class Ports {
   const Pace* pace = nullptr;
   Executor* relief = nullptr;
   int16_t least_level = 0;
+  QuorumOwner owner = QuorumOwner::kHost;
   quorum::QuorumMetrics* metrics = nullptr;
   std::function<void(ClusterId, DirectoryId, bool is_displaced)> on_removed;
 
@@ -102,6 +103,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
 
   // ---- Tenancy ----
   void Attach(quorum::Engine* engine) override { engine_ = engine; }
+  [[nodiscard]] QuorumOwner owner() const override { return ports_.owner; }
   void Update(const Report& report) override;
   absl::Status AdmitProposal(size_t bytes, size_t pending) override;
   [[nodiscard]] bool is_short_of_memory() const override { return ports_.memory->is_short(); }

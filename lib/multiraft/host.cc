@@ -107,6 +107,7 @@ absl::StatusOr<std::shared_ptr<Host>> Host::Open(Parts parts) {
   auto host = std::make_shared<Host>(std::move(parts), *std::move(directory));
   absl::Status status = host->log_.Open();
   if (status.ok()) status = host->catalog_.Open();
+  if (status.ok()) host->refill_.Start();
   if (status.ok()) host->budget_.Start();
   if (status.ok()) status = host->links_.Start();
   if (!status.ok()) return status;
@@ -139,6 +140,7 @@ Host::Host(Parts parts, std::unique_ptr<DataDirectory> directory)
   ports_.pace = &pace_;
   ports_.relief = &sender_;
   ports_.least_level = parts_.least_level;
+  ports_.owner = parts_.owner.kind;
   ports_.on_removed = [this](ClusterId group, DirectoryId replica, bool is_displaced) {
     if (is_displaced) catalog_.NoteDisplaced(replica);
     catalog_.Announce({GroupEvent::Kind::kRemoved, group}, replica);
@@ -349,6 +351,8 @@ bool Host::OnEnvelope(const Envelope& envelope, absl::string_view contents) {
     if (const std::optional<ReplicaNote> note = UnpackReplicaNote(contents))
       work_.Post([this, envelope, note = *note, port] { OnReplicaNote(envelope, note, *port); });
   }
+  if (envelope.kind == EnvelopeKind::kRollCall || envelope.kind == EnvelopeKind::kRollAnswer)
+    roll_.Receive(envelope, contents);
   if (envelope.kind == EnvelopeKind::kSearch && port != nullptr) port->OnSearch(envelope.sender.self);
   if (envelope.kind == EnvelopeKind::kGone && port != nullptr) port->OnGone(envelope.sender.self.id);
   if (envelope.kind == EnvelopeKind::kMovedAway && port != nullptr && budget_.is_full()) {
@@ -427,6 +431,7 @@ void Host::OnSessionChanged() {
     is_round_due_ = false;
     YieldIfDraining();
     ForEachGroup([](GroupPort& port) { port.OnSessionChanged(); });
+    roll_.Upkeep();
   });
 }
 
@@ -461,6 +466,7 @@ void Host::Beat(uint64_t number) {
     balancer_.Bypass(checkup_.CongestedPeers());
     if (balances) balancer_.Round(checkup_.oldest_work());
     OfferLevel();
+    roll_.Upkeep();
     search_.Round(clock_->Now(), budget_.is_full());
   });
 }

@@ -23,6 +23,7 @@
 #include "multiraft/host_budget.h"
 #include "multiraft/host_health.h"
 #include "multiraft/host_links.h"
+#include "multiraft/host_roll.h"
 #include "multiraft/host_shares.h"
 #include "multiraft/lane.h"
 #include "multiraft/leader_balancer.h"
@@ -47,6 +48,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
     Random* random = nullptr;
     int16_t least_level = 0;  // every host that can ever have one of the groups knows it
     std::function<void(const absl::Status&)> on_disk_failed = {};  // must not block
+    GroupsOwner owner = {};
   };
 
   // Formats an empty directory, recovers the log, and starts the links.
@@ -66,6 +68,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   [[nodiscard]] std::shared_ptr<GroupPort> FindPort(const ClusterId& group) const { return ports_.Find(group); }
   [[nodiscard]] DirectoryId disk() const { return directory_->identity().directory_id; }
   [[nodiscard]] HostSurvey& survey() { return survey_; }
+  [[nodiscard]] HostRoll& roll() { return roll_; }
   [[nodiscard]] ProblemList& problems() { return problems_; }
   [[nodiscard]] int64_t leaders() const { return ports_.leaders; }
   [[nodiscard]] bool has_successor() const;  // a host that is up, and neither draining nor sick
@@ -126,7 +129,10 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   LeaderBalancer balancer_{&ports_};
   GroupMoves moves_{&ports_, &work_, clock_};
   LeaderSearch search_{&ports_};
-  HostSurvey survey_{{&options_, &ports_, &catalog_, &problems_}};
+  Refill refill_{{&ports_, &catalog_, &parts_.owner, clock_}};
+  HostRoll roll_{
+      {&ports_, &refill_, clock_, &work_, incarnation_, [this] { return survey_.NewHealth(Describe()).problems; }}};
+  HostSurvey survey_{{&options_, &ports_, &catalog_, &problems_, &parts_.owner, &refill_, &roll_.roll()}};
 
   std::atomic<bool> is_round_due_{false};
   std::atomic<int64_t> upkeep_waits_{0};    // for so many heartbeats; 0: none is posted

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "quorate/status.h"
 #include "quorum/directory_watch.h"
 #include "storage/layout.h"
@@ -118,12 +119,9 @@ void HostDisk::Report(const quorum::DiskRoom& room) const {
   absl::string_view effect = "keeps its groups' logs short";
   if (room.is_full()) effect = "refuses proposals that free no space, and lets other hosts lead";
   if (takes_records_until_ == 0) effect = "takes no more records";
-  parts_.problems->Raise({.kind = kKind,
-                          .message = absl::StrCat(room.Text(), ", so this host ", effect),
-                          .remedy = absl::StrCat("Delete or move groups, or free space on the disk of ",
-                                                 parts_.options->storage.path, "."),
-                          .severity = room.is_full() ? HealthSeverity::kError : HealthSeverity::kWarning,
-                          .blocks = room.is_full() ? Blocks::kNextStop : Blocks::kNothing});
+  parts_.problems->Raise(MakeProblem(
+      room.is_full() ? kKind : "disk_full/near", absl::StrCat(room.Text(), ", so this host ", effect),
+      absl::StrCat("Delete or move replicas, or free space on the disk of ", parts_.options->storage.path, ".")));
 }
 
 }  // namespace quorate::multiraft

@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "base/metrics_builder.h"
+#include "base/probes.h"
 #include "quorum/engine.h"
 
 namespace quorate::multiraft {
@@ -20,42 +22,33 @@ constexpr absl::Duration kSurveyAgeMax = absl::Seconds(2);
 constexpr absl::Duration kSickWaitMax = absl::Seconds(3);
 constexpr absl::Duration kAnyWaitMax = absl::Seconds(10);
 
-// A member's remedies name the commands of a single quorum.
-constexpr std::pair<absl::string_view, const char*> kRemediesOnHost[] = {
-    {"no_leader",
-     "Start the missing hosts. Call RecoverGroup if most of the group's disks are lost, or DeleteGroup if the group "
-     "was deleted"},
-    {"not_voting", "Wait. If it lasts, call MoveGroup to this host on the group's leader, or DeleteGroup here"},
-    {"voter_unreachable", "Start that host and open the group there, or replace the voter with MoveGroup"},
-    {"history_conflict", "Decide which history to keep. Call DeleteGroup on the other hosts, and MoveGroup to them"},
-};
+// A link comes up before the replicas behind it have spoken, and the host there may have lost them. A sleeping group
+// would take them for present until then.
+void ObserveUnheardVoters(GroupPort& port, const QuorumDescription& group, std::vector<HealthProblem>* problems) {
+  const bool leads = group.role == ReplicaRole::kLeader;
+  size_t unheard = 0;
+  for (const ReplicaStatus& voter : group.voters) {
+    if (voter.key.id == group.self.id || (!leads && voter.key.id != group.leader) || port.Hears(voter.key)) continue;
+    ++unheard;
+    problems->push_back(quorum::UnreachableVoter(port.owner(), group.self.id, voter.key));
+  }
+  // Such a leader resigns only after its long timeout.
+  if (leads && 2 * unheard >= group.voters.size())
+    problems->push_back(
+        OfSparePart(MakeProblem(port.owner(), "no_leader", "its leader hears no majority of the voters")));
+}
 
-std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescription& host,
-                                           const HostSurvey::Parts& parts) {
+std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, size_t voters_wanted, const HostSurvey::Parts& parts) {
+  const QuorumOwner owner = parts.owner->kind;
   std::optional<QuorumDescription> group = port != nullptr ? port->Describe() : std::nullopt;
-  const auto ends = [](const HealthProblem& problem) { return problem.kind == kStoppingProblem; };
-  if (!group.has_value() || !group->fault.ok() || std::ranges::any_of(group->problems, ends)) {
-    return {{"not_open", "its replica on this host isn't open, or has halted",
-             "Open the group, or delete it. The log has the cause of a halt", HealthSeverity::kError,
-             Blocks::kReadiness}};
-  }
+  if (!group.has_value() || HasEnded(group->problems))
+    return {MakeProblem(owner, "not_open", "its replica on this host isn't open, or has halted")};
   std::vector<HealthProblem> problems = std::move(group->problems);
-  // Sleeping followers don't talk to each other, so only the leader is sure to hear that a closed replica is back.
-  const auto is_down = [&](const ReplicaStatus& voter) {
-    return std::ranges::any_of(host.peers,
-                               [&](const PeerHostStatus& peer) { return peer.id == voter.key.id && !peer.up; });
-  };
-  if (group->role == ReplicaRole::kFollower && std::ranges::none_of(group->voters, is_down)) {
-    std::erase_if(problems, [](const HealthProblem& problem) { return problem.kind == "voter_unreachable"; });
-  }
-  const size_t voters_min = parts.options->voters_min;
-  const size_t voters = group->voters.size();
+  ObserveUnheardVoters(*port, *group, &problems);
   // A replica that catches up passes through voter sets that have ended long ago.
-  if (group->not_ready.empty() && voters < std::min(voters_min, host.peers.size() + 1)) {
-    problems.push_back({"too_few_voters", absl::StrCat("it has only ", voters, " of ", voters_min, " voters"),
-                        "Add a voter with MoveGroup from kNoNode, or lower voters_min", HealthSeverity::kWarning,
-                        Blocks::kNextStop});
-  }
+  if (const size_t voters = group->voters.size(); group->not_ready.empty() && voters < voters_wanted)
+    problems.push_back(
+        MakeProblem(owner, "too_few_voters", absl::StrCat("it has only ", voters, " of ", voters_wanted, " voters")));
   return problems;
 }
 
@@ -73,36 +66,29 @@ const char* FindStall(const HostDescription& host, absl::Duration host_timeout) 
 }  // namespace
 
 std::vector<HealthProblem> HostSurvey::Observe(const HostDescription& host) const {
-  if (!host.fault.ok()) {
-    return {{"halted", std::string(host.fault.message()), "Remove the cause, and restart this host",
-             HealthSeverity::kError, Blocks::kLiveness}};
-  }
-  if (is_stopping_) {
-    return {{kStoppingProblem, "this host was told to stop", "Start it again", HealthSeverity::kWarning,
-             Blocks::kReadiness}};
-  }
+  if (!host.fault.ok()) return {MakeProblem("halted", std::string(host.fault.message()))};
+  if (is_stopping_) return {MakeProblem(kStoppingProblem, "this host was told to stop")};
+  const QuorumOwner owner = parts_.owner->kind;
   std::vector<HealthProblem> problems;
-  if (const char* const cause = FindStall(host, parts_.options->host_timeout)) {
-    problems.push_back({"host_stalled", absl::StrCat("this host can't keep up with its groups: ", cause),
-                        "Read and write at other hosts, and check this one's disk, network and load",
-                        HealthSeverity::kError, Blocks::kReadiness});
-  }
+  if (const char* const cause = FindStall(host, parts_.options->host_timeout))
+    problems.push_back(MakeProblem("host_stalled", absl::StrCat("this host can't keep up with its groups: ", cause)));
   // A host on a new disk has no group that could miss its leader.
-  if (host.groups == 0 && !host.peers.empty() && std::ranges::none_of(host.peers, &PeerHostStatus::up)) {
-    problems.push_back({"isolated", "this host has no group, and reaches no other host",
-                        "Start the other hosts, and check the addresses and the certificates", HealthSeverity::kError,
-                        Blocks::kReadiness});
-  }
+  if (host.groups == 0 && !host.peers.empty() && std::ranges::none_of(host.peers, &PeerHostStatus::up))
+    problems.push_back(MakeProblem("isolated", "this host has no group, and reaches no other host"));
   for (const PeerHostStatus& peer : host.peers) {
     if (peer.up) continue;
     // The groups that need this host report their voter.
-    problems.push_back(
-        {"host_down", absl::StrCat("host ", peer.id.value(), " at ", peer.endpoint.Address(), " is down"),
-         "Start it. If it is retired, move its groups away and take it out of members", HealthSeverity::kNotice});
+    problems.push_back(MakeProblem(
+        owner, "host_down", absl::StrCat("host ", peer.id.value(), " at ", peer.endpoint.Address(), " is down")));
   }
-  if (host.draining) {
+  if (host.draining) problems.push_back(MakeProblem(owner, "draining", "this host hands its leaderships over"));
+  if (std::optional<HealthProblem> clock = parts_.roll->CheckClock(*parts_.options->storage.clock))
+    problems.push_back(*std::move(clock));
+  // Groups that can take snapshots stay within a quarter above the bound. Many others may each be small.
+  if (parts_.options->log_bytes > 0 && host.log_bytes / 2 > parts_.options->log_bytes) {
     problems.push_back(
-        {"draining", "this host hands its leaderships over", "Stop it, or call EndDrain", HealthSeverity::kNotice});
+        MakeProblem("log_unbounded", absl::StrCat("the groups' logs have ", host.log_bytes,
+                                                  " bytes, over twice log_bytes, because no snapshots shorten them")));
   }
   return problems;
 }
@@ -114,36 +100,48 @@ std::vector<HealthProblem> HostSurvey::OwnProblems(const HostDescription& host) 
 HostHealth HostSurvey::SurveyGroups(const HostDescription& host) const {
   HostHealth health;
   std::map<std::string, HealthProblem> examples;
-  const std::vector<ClusterId> groups = parts_.catalog->Groups();
+  const size_t voters_min = std::min(parts_.options->voters_min, host.peers.size() + 1);
+  size_t groups = 0;
   size_t unready = 0;
-  for (const ClusterId& group : groups) {
+  for (const ClusterId& group : parts_.catalog->Groups()) {
+    const GroupPurpose purpose = parts_.owner->purpose(group);
+    const std::shared_ptr<GroupPort> port = parts_.ports->Find(group);
+    if (purpose.is_shelved && port == nullptr) continue;
+    ++groups;
     bool is_ready = true;
-    for (const HealthProblem& problem : ProblemsOfGroup(parts_.ports->Find(group).get(), host, parts_)) {
+    for (const HealthProblem& problem : ProblemsOfGroup(port.get(), std::max(purpose.voters, voters_min), parts_)) {
       is_ready = is_ready && problem.blocks < Blocks::kReadiness;
       std::vector<ClusterId>& affected = health.groups[problem.kind];
       if (affected.empty() || affected.back() != group) affected.push_back(group);
       HealthProblem& example = examples.try_emplace(problem.kind, problem).first->second;
       example.severity = std::max(example.severity, problem.severity);
-      example.blocks = std::min(std::max(example.blocks, problem.blocks), Blocks::kNextStop);
+      example.blocks = std::max(example.blocks, problem.blocks);
     }
     if (!is_ready) ++unready;
   }
   for (auto& [kind, problem] : examples) {
     const std::vector<ClusterId>& affected = health.groups.at(kind);
-    problem.message = absl::StrCat("group ", affected.front().ToString(),
-                                   affected.size() > 1 ? absl::StrCat(" (and ", affected.size() - 1, " more)") : "",
-                                   ": ", problem.message);
-    for (const auto& [known, remedy] : kRemediesOnHost) {
-      if (known == kind) problem.remedy = remedy;
-    }
-    health.problems.push_back(std::move(problem));
+    const GroupPurpose first = parts_.owner->purpose(affected.front());
+    absl::StrReplaceAll({{"$topic", first.topic}}, &problem.remedy);
+    std::string subject =
+        first.topic.empty() ? "group " + affected.front().ToString() : absl::StrCat(first.topic, "-", first.partition);
+    if (affected.size() > 1) absl::StrAppend(&subject, " (and ", affected.size() - 1, " more)");
+    health.problems.push_back(OfSparePart(std::move(problem), subject + ": "));
   }
-  if (2 * unready > groups.size()) {
-    health.problems.push_back({"groups_not_ready",
-                               absl::StrCat(unready, " of this host's ", groups.size(), " groups aren't ready"),
-                               "See the groups' problems", HealthSeverity::kError, Blocks::kReadiness});
+  if (2 * unready > groups) {
+    health.problems.push_back(MakeProblem(parts_.owner->kind, "groups_not_ready",
+                                          absl::StrCat(unready, " of this host's ", groups, " groups aren't ready")));
   }
+  if (std::optional<HealthProblem> copying = parts_.refill->Check()) health.problems.push_back(*std::move(copying));
   return health;
+}
+
+HostHealth HostSurvey::NewHealth(const HostDescription& host) {
+  {
+    const MutexLock lock(mutex_);
+    fresh_until_ = {};
+  }
+  return Health(host);
 }
 
 HostHealth HostSurvey::Health(const HostDescription& host) {

@@ -2,6 +2,7 @@
 //
 // A host's problems and metrics. Each group has the problems of a member, and the host sums them up by kind. One group
 // never ends the host's readiness or liveness, because the others still serve. It only holds up a rolling restart.
+// The exception is a new disk (refill.h).
 //
 // The groups are surveyed only when somebody asks, so that an idle host stays idle.
 //
@@ -14,8 +15,11 @@
 
 #include "base/mutex.h"
 #include "base/problem_list.h"
+#include "base/roll.h"
 #include "multiraft/group_catalog.h"
 #include "multiraft/group_port.h"
+#include "multiraft/groups_owner.h"
+#include "multiraft/refill.h"
 #include "quorate/quorum_host.h"
 #include "quorum/engine_context.h"
 
@@ -29,14 +33,18 @@ class HostSurvey {
     Ports* ports = nullptr;
     const GroupCatalog* catalog = nullptr;
     const ProblemList* raised = nullptr;
+    const GroupsOwner* owner = nullptr;
+    Refill* refill = nullptr;
+    const Roll* roll = nullptr;
   };
   explicit HostSurvey(Parts parts) : parts_(parts) { parts_.ports->metrics = &metrics_; }
 
   void NoteStopping() { is_stopping_ = true; }
   [[nodiscard]] bool is_stopping() const { return is_stopping_; }
   [[nodiscard]] std::vector<HealthProblem> OwnProblems(const HostDescription& host) const;
-  // These two wait for each group's strand.
+  // These three wait for each group's strand.
   HostHealth Health(const HostDescription& host);
+  HostHealth NewHealth(const HostDescription& host);  // reuses no earlier survey
   Metrics CollectMetrics(const HostDescription& host);
 
  private:

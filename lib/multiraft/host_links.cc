@@ -464,7 +464,7 @@ void HostLinks::Send(NodeId host, Parcel parcel) {
   const auto found = links_.find(host);
   if (found == links_.end() || found->second.session == kDown) return;
   Link& link = found->second;
-  ++messages_sent_;
+  if (!parcel.envelope.sender.cluster_id.is_zero()) ++messages_sent_;  // it counts those of groups
   if (link.queue.waiting_bytes() > parts_.waiting_bytes_max) {
     link.has_lost = true;
     return;

@@ -14,6 +14,7 @@
 #include "absl/time/clock.h"
 #include "base/host_handle.h"
 #include "base/mutex.h"
+#include "base/probes.h"
 #include "base/threads.h"
 #include "multiraft/host.h"
 #include "multiraft/host_threads.h"
@@ -23,6 +24,7 @@
 #include "quorum/guarded.h"
 #include "service/certificate_watch.h"
 #include "service/member_security.h"
+#include "service/run_until_signalled.h"
 #include "service/safe_start.h"
 
 namespace quorate {
@@ -164,6 +166,11 @@ class ThreadedHost final : public QuorumHost {
   [[nodiscard]] uint16_t port() const override { return listener_->port(); }
   [[nodiscard]] HostHealth Health() const override { return host_->survey().Health(Describe()); }
   [[nodiscard]] Metrics CollectMetrics() const override { return host_->survey().CollectMetrics(Describe()); }
+  absl::Status WaitUntilInSync(absl::Duration timeout) override {
+    return AwaitProbe(Blocks::kNextStop, timeout, [this](absl::Duration patience) {
+      return CheckInSync([this] { return Problems(); }, [this] { return host_->roll().Call(); }, patience);
+    });
+  }
   void RaiseHealthProblem(const HealthProblem& problem) override { host_->problems().Raise(problem); }
   void ClearHealthProblem(absl::string_view kind) override { host_->problems().Clear(kind); }
 
@@ -320,6 +327,23 @@ std::vector<std::string> FindLimitFaults(const QuorumHostOptions& options) {
 }
 
 }  // namespace multiraft
+
+absl::Status QuorumHost::WaitUntilReady(absl::Duration timeout) {
+  return AwaitProbe(Blocks::kReadiness, timeout, [this](absl::Duration /*patience*/) { return Problems(); });
+}
+
+absl::Status QuorumHost::RunUntilSignalled(absl::Duration shutdown_deadline) {
+  // Describe walks over all groups, so an idle host does that less often than it looks for a signal.
+  Instant look_at;
+  service::AwaitStopSignal([&] {
+    if (SystemClock()->Now() < look_at) return false;
+    look_at = SystemClock()->Now() + absl::Seconds(1);
+    return HasEnded(Describe().problems);
+  });
+  absl::Status fault = Describe().fault;
+  Shutdown(shutdown_deadline).IgnoreError();  // a group may have nobody to hand over to
+  return fault;
+}
 
 absl::StatusOr<std::unique_ptr<QuorumHost>> QuorumHost::Open(QuorumHostOptions options) {
   try {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 
 namespace quorate::multiraft {
 namespace {
@@ -124,11 +125,8 @@ HealthProblem Sickness::Problem() const {
     part = "threads are";
     remedy = "Check this host's processors, and what its state machines and callbacks wait for.";
   }
-  return {.kind = kProblem,
-          .message = absl::StrCat("this host's ", part, " much slower than its peers', so it lets them lead"),
-          .remedy = remedy,
-          .severity = HealthSeverity::kWarning,
-          .blocks = Blocks::kNextStop};
+  return MakeProblem(kProblem, absl::StrCat("this host's ", part, " much slower than its peers', so it lets them lead"),
+                     remedy);
 }
 
 }  // namespace quorate::multiraft

@@ -11,16 +11,17 @@ quorate_room(cluster
           cluster_member.cc declared_topics.cc member_plan.cc topic_router.cc worker_id_request.cc
           ../auth/access_control.cc ../auth/node_tls.cc ../auth/scram_users.cc
           ../auth/issuer_problems.cc ../auth/listed_users.cc
-          ../raft_topics/plane_health.cc ../raft_topics/replica_desk.cc ../raft_topics/admin/desk_calls.cc
+          ../raft_topics/replica_desk.cc ../raft_topics/admin/desk_calls.cc
           ../raft_topics/admin/partition_recovery.cc ../raft_topics/admin/topic_backup.cc
           instance_port.cc ../raft_topics/known.cc ../raft_topics/plane.cc ../raft_topics/reconciler.cc
           ../raft_topics/replica.cc ../raft_topics/replica_table.cc ../raft_topics/controller_calls.cc
           ../monitor/check_health.cc ../monitor/cluster_survey.cc ../monitor/monitor.cc
-          ../monitor/group_lag.cc ../monitor/in_sync.cc ../monitor/node_problems.cc ../monitor/survey_target.cc
+          ../monitor/group_lag.cc ../monitor/node_health.cc ../monitor/node_problems.cc ../monitor/survey_target.cc
           ../reports/broker_probes.cc ../reports/broker_watch.cc ../reports/disk_probe.cc
           ../reports/log_reporter.cc
   SEEDED_SOURCES ../raft_topics/decisions.cc ../shards/log_memory.cc ../shards/shard_table.cc ../shards/term_keeper.cc
           ../raft_topics/recovery_marks.cc
+          ../monitor/in_sync.cc ../raft_topics/plane_health.cc
   DEPENDS quorate::http quorate::kafka_core quorate::member quorate::multiraft quorate::status)
 if(NOT QUORATE_NODE)
   return()

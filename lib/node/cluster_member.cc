@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/problem_kinds.h"
 #include "base/problem_list.h"
 #include "base/text.h"
 #include "base/threads.h"
@@ -18,6 +19,7 @@
 #include "config/listener_security.h"
 #include "metadata/hosting.h"
 #include "monitor/member_parts.h"
+#include "monitor/node_health.h"
 #include "net/local_address.h"
 #include "node/declared_topics.h"
 #include "node/key_service.h"
@@ -89,16 +91,10 @@ class RunningMember final : public ClusterMember {
     return router_->ShardFor(topic, key);
   }
   [[nodiscard]] std::vector<HealthProblem> Problems() const override {
-    std::vector<HealthProblem> problems = parts_->shard_problems();
-    for (HealthProblem& problem : topics_->Problems(*node_->image())) problems.push_back(std::move(problem));
-    raft_topics::PlaneHealth replicas(parts_->raft.get());
-    replicas.Survey();
-    for (HealthProblem& problem : replicas.Problems()) problems.push_back(std::move(problem));
+    std::vector<HealthProblem> problems = health().Problems();
     const absl::Status closed = has_overrun_ ? parts_->raft->AwaitClosed(clock_->Now()) : absl::OkStatus();
     if (!closed.ok()) {
-      problems.push_back({.kind = std::string(shards::kPlaneHangs),
-                          .message = std::string(closed.message()),
-                          .remedy = "End the process"});
+      problems.push_back(MakeProblem("data_plane_hangs/stopped", std::string(closed.message())));
     }
     return problems;
   }
@@ -120,7 +116,7 @@ class RunningMember final : public ClusterMember {
     while (true) {
       if (absl::Status running = node_->WaitUntilBrokerRunning(left()); !running.ok()) return running;
       std::string awaited = node_->status().quorum_problem;
-      if (awaited.empty()) awaited = WhatBlocks(Problems(), Blocks::kReadiness);
+      if (awaited.empty()) awaited = topics_->DescribeAbsent(*node_->image());
       if (awaited.empty()) return absl::OkStatus();
       if (left() <= absl::ZeroDuration()) {
         return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
@@ -144,6 +140,7 @@ class RunningMember final : public ClusterMember {
              KeyedDone done) override {
     keys_->Query(topic, key, std::move(question), timeout, std::move(done));
   }
+  [[nodiscard]] const NodeHealth& health() const { return *parts_->health; }
   [[nodiscard]] raft_topics::Plane* raft_plane() const { return parts_->raft.get(); }
 
  private:
@@ -157,13 +154,15 @@ class RunningMember final : public ClusterMember {
   [[nodiscard]] bool ServesStoredTopics() const {
     const auto is_stored = [this](const std::string& name) { return parts_->raft->FindTopic(name).has_value(); };
     return node_->status().leadership.leader == kNoNode && std::ranges::all_of(topic_names_, is_stored) &&
-           raft_topics::PlaneHealth(parts_->raft.get()).Serves() == absl::OkStatus();
+           health().plane().has_replicas() && health().Readiness().ok();
   }
 
   std::shared_ptr<MemberParts> MakeParts(const MemberPlan& plan) {
     auto parts = std::make_shared<MemberParts>();
     parts->cluster_name = plan.cluster_name;
     parts->is_worker = plan.is_worker;
+    parts->has_data_planes =
+        std::ranges::any_of(plan.topics, [](const DeclaredTopic& topic) { return topic.data_plane != nullptr; });
     if (plan.is_worker) parts->features.push_back({std::string(metadata::kWorkerFeature)});
     DeclareTopics(plan.topics, plan.configure_host, parts.get());
     keys_ = KeyService::Attach({.self = id_,
@@ -234,6 +233,8 @@ absl::StatusOr<std::unique_ptr<ClusterMember>> StartMember(MemberPlan plan) {
 
 raft_topics::Plane* RaftPlaneOf(ClusterMember& member) { return static_cast<RunningMember&>(member).raft_plane(); }
 
+const NodeHealth& HealthOfMember(ClusterMember& member) { return static_cast<RunningMember&>(member).health(); }
+
 }  // namespace node
 
 absl::StatusOr<std::unique_ptr<ClusterMember>> ClusterMember::Open(ClusterMemberOptions options) {
@@ -251,6 +252,8 @@ absl::StatusOr<std::unique_ptr<ClusterMember>> ClusterMember::Open(ClusterMember
     return NoThreadError(error);
   }
 }
+
+absl::Status ClusterMember::WaitUntilInSync(absl::Duration timeout) { return node()->WaitUntilInSync(timeout); }
 
 absl::Status ClusterMember::RunUntilSignalled(absl::Duration shutdown_deadline) {
   service::AwaitStopSignal([this] {

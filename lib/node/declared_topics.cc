@@ -6,13 +6,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "config/keys.h"
 #include "controller/topics.h"
-#include "http/cluster_facts.h"
 #include "metadata/hosting.h"
 #include "metadata/raft_groups.h"
 #include "metadata/version_gate.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "raft_topics/plane.h"
 
@@ -83,6 +84,27 @@ std::vector<std::string> DifferencesFrom(const NewTopic& wanted, const TopicInfo
         absl::StrCat(key, set == configs.end() ? " unset" : "=" + set->second, " instead of ", value));
   }
   return differences;
+}
+
+std::string DeclaredSubject(const NewTopic& wanted, NodeId self) {
+  return absl::StrCat("the topic ", wanted.name, ", which node ", self.value(), " declares, ");
+}
+
+// An ownership topic has no data, so it needs no copies.
+std::optional<HealthProblem> CheckDeclaredCopies(const NewTopic& wanted, const TopicInfo& topic,
+                                                 const MetadataImage& image, const std::string& subject) {
+  if (DeclaredKind(wanted) == TopicKind::kOwnership) return std::nullopt;
+  int64_t fewest = wanted.replication_factor;
+  image.ForEachPartition(topic.id, [&fewest](const PartitionId& /*id*/, const PartitionInfo& partition) {
+    fewest = std::min<int64_t>(fewest, std::ssize(partition.replicas) - std::ssize(partition.removing_replicas));
+    return true;
+  });
+  if (fewest == wanted.replication_factor) return std::nullopt;
+  return MakeProblem(
+      "too_few_replicas",
+      absl::StrCat(subject, "has partitions with only ", fewest, " of ", wanted.replication_factor, " replicas"),
+      absl::StrCat("Once that many instances run, run quorate topics --alter --topic ", wanted.name,
+                   " --replication-factor ", wanted.replication_factor, "; or declare fewer"));
 }
 
 }  // namespace
@@ -174,6 +196,7 @@ bool DeclaredTopics::CreateMissing(Node& node, const raft_topics::Plane* plane, 
       if (!unseen_.contains(topic.name)) continue;
       if (absl::Status early = CheckTimeToCreate(topic, *node.image()); !early.ok()) {
         unseen_[topic.name] = std::move(early);
+        if (!node.image()->has_unconfirmed_recovery()) needing_others_.insert(topic.name);
         continue;
       }
       records +=
@@ -200,7 +223,30 @@ void DeclaredTopics::OnAnswer(const absl::StatusOr<std::vector<TopicResult>>& re
   if (!results.ok()) return;
   for (const TopicResult& result : *results) {
     if (unseen_.contains(result.name)) unseen_[result.name] = result.status;
+    if (KafkaErrorOf(result.status) == kafka_errors::kInvalidReplicationFactor) needing_others_.insert(result.name);
   }
+}
+
+std::string DeclaredTopics::WhyAbsent(const NewTopic& wanted, const MetadataImage& image) {
+  const std::string subject = DeclaredSubject(wanted, self_);
+  if (const auto unseen = unseen_.find(wanted.name); unseen != unseen_.end()) {
+    const absl::Status& last = unseen->second;
+    return absl::StrCat(subject, last.ok() ? "isn't known there yet" : "can't be created yet: ", last.message());
+  }
+  const std::optional<TopicInfo> topic = image.FindTopic(wanted.name);
+  if (!topic.has_value() || image.KindOf(topic->id) == DeclaredKind(wanted)) return "";
+  // A Kafka client may have auto-created the name. No change of configs turns it into the declared topic.
+  return subject + "exists as a topic of another kind; delete that, or declare another name";
+}
+
+std::string DeclaredTopics::DescribeAbsent(const MetadataImage& image) {
+  const MutexLock lock(mutex_);
+  NoteSeen(image);
+  std::vector<std::string> causes;
+  for (const NewTopic& wanted : wanted_) {
+    if (std::string cause = WhyAbsent(wanted, image); !cause.empty()) causes.push_back(std::move(cause));
+  }
+  return absl::StrJoin(causes, "; ");
 }
 
 std::vector<HealthProblem> DeclaredTopics::Problems(const MetadataImage& image) {
@@ -208,24 +254,17 @@ std::vector<HealthProblem> DeclaredTopics::Problems(const MetadataImage& image) 
   NoteSeen(image);
   std::vector<HealthProblem> problems;
   for (const NewTopic& wanted : wanted_) {
-    const std::string subject = absl::StrCat("the topic ", wanted.name, ", which node ", self_.value(), " declares, ");
+    const std::string subject = DeclaredSubject(wanted, self_);
     const std::optional<TopicInfo> topic = image.FindTopic(wanted.name);
-    if (const auto unseen = unseen_.find(wanted.name); unseen != unseen_.end()) {
-      const absl::Status& last = unseen->second;
-      problems.push_back(http::DeclarationProblem(
-          http::kTopicMissing,
-          absl::StrCat(subject, last.ok() ? "isn't known there yet" : "can't be created yet: ", last.message())));
-      problems.back().blocks = Blocks::kReadiness;
+    if (std::string absent = WhyAbsent(wanted, image); !absent.empty()) {
+      const bool needs_others = unseen_.contains(wanted.name) && needing_others_.contains(wanted.name);
+      problems.push_back(MakeProblem(needs_others ? "topic_missing/others" : "topic_missing", std::move(absent)));
     } else if (!topic.has_value()) {
-      problems.push_back(http::DeclarationProblem(http::kTopicMissing, subject + "was deleted"));
-    } else if (image.KindOf(topic->id) != DeclaredKind(wanted)) {
-      // A Kafka client may have auto-created the name. No change of configs turns it into the declared topic.
-      problems.push_back(http::DeclarationProblem(
-          http::kTopicMissing, subject + "exists as a topic of another kind; delete that, or declare another name"));
-      problems.back().blocks = Blocks::kReadiness;
-    } else if (const std::vector<std::string> found = DifferencesFrom(wanted, *topic, image); !found.empty()) {
-      problems.push_back(
-          http::DeclarationProblem(http::kTopicDiffers, absl::StrCat(subject, "has ", absl::StrJoin(found, ", "))));
+      problems.push_back(MakeProblem("topic_missing/deleted", subject + "was deleted"));
+    } else {
+      if (auto few = CheckDeclaredCopies(wanted, *topic, image, subject)) problems.push_back(*std::move(few));
+      if (const std::vector<std::string> found = DifferencesFrom(wanted, *topic, image); !found.empty())
+        problems.push_back(MakeProblem("topic_differs", absl::StrCat(subject, "has ", absl::StrJoin(found, ", "))));
     }
   }
   return problems;

@@ -11,6 +11,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -36,8 +37,11 @@ class DeclaredTopics : public std::enable_shared_from_this<DeclaredTopics> {
   // once nothing is left to do. A topic that only `plane` remembers comes back under its id. `plane` may be null.
   bool CreateMissing(Node& node, const raft_topics::Plane* plane, Instant now);
   [[nodiscard]] std::vector<HealthProblem> Problems(const MetadataImage& image);
+  // Why not all of the topics have existed yet; empty once they have.
+  [[nodiscard]] std::string DescribeAbsent(const MetadataImage& image);
 
  private:
+  [[nodiscard]] std::string WhyAbsent(const NewTopic& wanted, const MetadataImage& image) QUORATE_REQUIRES(mutex_);
   void NoteSeen(const MetadataImage& image) QUORATE_REQUIRES(mutex_);
   void OnAnswer(const absl::StatusOr<std::vector<TopicResult>>& results);
 
@@ -45,6 +49,8 @@ class DeclaredTopics : public std::enable_shared_from_this<DeclaredTopics> {
   std::vector<NewTopic> wanted_;  // constant
   Mutex mutex_;
   std::map<std::string, absl::Status> unseen_ QUORATE_GUARDED_BY(mutex_);  // each with the last attempt's result
+  // These have had to wait for other instances. A rolling update brings those only once this one is ready.
+  std::set<std::string> needing_others_ QUORATE_GUARDED_BY(mutex_);
   BrokerEpoch registration_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool is_asking_ QUORATE_GUARDED_BY(mutex_) = false;
   Instant ask_again_at_ QUORATE_GUARDED_BY(mutex_);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/problem_kinds.h"
 #include "journal/file_names.h"
 #include "journal/placement_file.h"
 #include "metadata/log_doubt.h"
@@ -83,12 +84,11 @@ std::vector<HealthProblem> LostReplicas::Problems() const {
   lock.Unlock();
   const std::string path = storage::JoinPath(metadata_path_, kLostReplicasName);
   if (names.empty() || (has_file && !files_->Exists(path).value_or(true))) return {};
-  return {HealthProblem{
+  return {MakeProblem(
       "replicas_lost",
       absl::StrCat("the only replica of ", names, " has begun empty, because a data directory is gone"),
       absl::StrCat("If the old disk still exists, use quorate storage import-partition. To accept the loss, ",
-                   has_file ? absl::StrCat("delete the list ", path) : "restart the broker"),
-      HealthSeverity::kWarning}};
+                   has_file ? absl::StrCat("delete the list ", path) : "restart the broker"))};
 }
 
 }  // namespace quorate::node

@@ -57,6 +57,8 @@ absl::StatusOr<std::unique_ptr<WorkerIdRequest>> RequestWorkerId(
 absl::StatusOr<std::unique_ptr<ClusterMember>> StartMember(MemberPlan plan);
 // For a member from StartMember or Open. Null if it declares no topic with state machines.
 raft_topics::Plane* RaftPlaneOf(ClusterMember& member);
+class NodeHealth;
+const NodeHealth& HealthOfMember(ClusterMember& member);
 
 }  // namespace quorate::node
 

@@ -81,6 +81,7 @@ class NodeHandle final : public Node {
   }
   absl::Status WaitUntilQuorumUsable(absl::Duration timeout) override { return node_->WaitUntilQuorumUsable(timeout); }
   [[nodiscard]] std::shared_ptr<node::RecordAccess> record_access() override { return node_->record_access(); }
+  absl::Status WaitUntilInSync(absl::Duration timeout) override { return node_->WaitUntilInSync(timeout); }
   [[nodiscard]] Metrics CollectMetrics() override { return node_->CollectMetrics(); }
   [[nodiscard]] std::optional<Endpoint> http_endpoint() const override { return node_->http_endpoint(); }
   [[nodiscard]] std::vector<Endpoint> bound_endpoints() const override { return node_->bound_endpoints(); }

@@ -26,7 +26,6 @@
 #include "node/forwarding_channel.h"
 #include "node/networks.h"
 #include "quorate/status.h"
-#include "quorum/directory_watch.h"
 #include "raft_topics/plane.h"
 #include "raft_topics/replica_desk.h"
 #include "requests/admin_types.h"
@@ -85,6 +84,7 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
   last_quorum_.cluster_id = quorum_options_.cluster_id;
   last_quorum_.self = quorum_options_.self;
   if (dependencies_.member != nullptr) dependencies_.member->image = [this] { return slot_.Load(); };
+  if (dependencies_.member != nullptr) dependencies_.member->health = &health_;
   if (layer_ != nullptr) {
     layer_->Attach({.options = &options_,
                     .dependencies = &dependencies_,
@@ -216,6 +216,7 @@ void NodeImpl::MakeEngine(NodeNetwork* network) {
   applier_.Attach(engine.get(), active_controller_.decided(), active_controller_.doubted());
   engine->versions().set_own(kQuorateVersionMax);
   engine->versions().KeepToLevel();
+  engine->SetOwner(options_.is_broker ? QuorumOwner::kBroker : QuorumOwner::kController);
   if (lacks_metadata_) engine->HearOfHistory();
   if (dependencies_.member != nullptr) engine->HeedObservers();
   // A bound that somebody chose is kept to the letter.
@@ -245,7 +246,9 @@ absl::Status NodeImpl::OpenProtocolServer() {
   parts.accounts = accounts_;
   parts.own_configs.alter = std::bind_front(&NodeTls::AlterConfigs, &tls_, requests_.get());
   parts.own_configs.describe = [this] { return DescribeOwnConfigs(); };
-  parts.own_configs.ask_controllers = std::bind_front(&AskControllers, this, &options_, rpc_client_.get());
+  parts.own_configs.ask_controllers = [this, client = rpc_client_.get()](auto done) {
+    AskControllers(this, &options_, client, monitor_.DescribeProblems(), std::move(done));
+  };
   parts.layer = layer_.get();
   parts.features = SupportedFeatures();
   if (dependencies_.data_plane != nullptr) {
@@ -274,36 +277,37 @@ config::Values NodeImpl::DescribeOwnConfigs() const {
 }
 
 // The protocol server lives as long as the engine may be used.
-Monitor::Sources NodeImpl::SourcesForMonitor() {
-  Monitor::Sources sources{.node = this, .flush_audit = [this] { access_.FlushAudit(); }};
-  sources.requests = [this] { return requests_.get(); };
-  sources.disks = [this] {
-    std::vector<http::DiskFacts> disks;
-    UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->DescribeDisks(); });
-    return disks;
+NodeHealth::Sources NodeImpl::SourcesForHealth() {
+  NodeHealth::Sources sources{.node = this, .plane = raft_};
+  sources.while_running = [this](auto use) { return UseEngine([&](quorum::Engine& /*engine*/) { use(*requests_); }); };
+  sources.call_roll = [this] { return engine_->CallRoll(); };
+  sources.ask_for_clocks = [this] { engine_->AskForClocks(); };
+  sources.certificates = [this] {
+    tls_.ReloadChangedFiles();
+    return tls_.Certificates();
   };
-  sources.problems = [this] {
+  sources.of_servers = [this] {
     std::vector<HealthProblem> problems;
-    UseEngine([&](quorum::Engine& engine) {
-      problems = engine.problems().List();
-      std::erase_if(problems, [](const HealthProblem& each) { return each.kind != quorum::kDirectoryGoneProblem; });
-      AppendProblems(data_->Problems(), &problems);
+    UseEngine([&](quorum::Engine& /*engine*/) {
+      problems = data_->Problems();
       for (const BoundListener& port : ports_.listeners)
         AppendProblems(ProblemsOfListener(*port.listener, dependencies_.clock->Now()), &problems);
       AppendProblems(hub_.Problems(), &problems);
       if (shards_ != nullptr) AppendProblems(shards_->OverdueWaits(), &problems);
     });
-    AppendProblems(raft_health_.Problems(), &problems);
+    const std::lock_guard<std::mutex> lock(life_);
+    if (shards_ != nullptr) AppendProblems(shards_->Problems(), &problems);
     return problems;
   };
-  sources.raft = &raft_health_;
-  sources.certificates = [this] {
-    tls_.ReloadChangedFiles();
-    return tls_.Certificates();
-  };
-  sources.shard_problems = [this] {
-    const std::lock_guard<std::mutex> lock(life_);
-    return shards_ == nullptr ? std::vector<HealthProblem>() : shards_->Problems();
+  return sources;
+}
+
+Monitor::Sources NodeImpl::SourcesForMonitor() {
+  Monitor::Sources sources{.node = this, .flush_audit = [this] { access_.FlushAudit(); }, .health = &health_};
+  sources.disks = [this] {
+    std::vector<http::DiskFacts> disks;
+    UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->DescribeDisks(); });
+    return disks;
   };
   sources.collect = [this](MetricsBuilder* out) {
     UseEngine([&](quorum::Engine& engine) {
@@ -338,13 +342,6 @@ void NodeImpl::MakeShards() {
   parts.guard = [this](absl::string_view what, absl::FunctionRef<void()> call) { return hub_.TryHost(what, call); };
   parts.halt = [this](absl::Status why) { HaltBecause(std::move(why)); };
   std::shared_ptr<shards::ShardTable> table = shards::ShardTable::Make(std::move(parts));
-  if (dependencies_.member != nullptr) {
-    dependencies_.member->shard_problems = [shards = table.get()] {
-      std::vector<HealthProblem> problems = shards->Problems();
-      AppendProblems(shards->OverdueWaits(), &problems);
-      return problems;
-    };
-  }
   const std::lock_guard<std::mutex> lock(life_);
   shards_ = std::move(table);
 }
@@ -381,7 +378,7 @@ absl::Status NodeImpl::Serve() {
     if (is_controller) requests_->ServeBrokers(bound.listener->server());
     if (is_controller && !options_.is_broker) {
       ServeControllerProblems(bound.listener->server(), quorum_options_.cluster_id, access_.authorizer().get(),
-                              [this] { return monitor_.DescribeAsController(); });
+                              [this] { return monitor_.DescribeProblems(); });
     }
     const std::string& name = bound.bound.listener;
     if (absl::Status served = data_->Serve(bound.listener.get(), name, is_controller); !served.ok()) return served;

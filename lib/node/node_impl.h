@@ -81,6 +81,9 @@ class NodeImpl final : public Node {
   std::shared_ptr<RecordAccess> record_access() override {
     return layer_ == nullptr ? nullptr : layer_->record_access();
   }
+  absl::Status WaitUntilInSync(absl::Duration timeout) override {
+    return monitor_.AwaitInSync(http::SyncScope::kCluster, timeout);
+  }
   Metrics CollectMetrics() override { return monitor_.TakeSnapshot().metrics; }
   std::optional<Endpoint> http_endpoint() const override { return monitor_.http_endpoint(); }
   std::vector<Endpoint> bound_endpoints() const override;
@@ -115,6 +118,7 @@ class NodeImpl final : public Node {
   template <typename Request, typename Answer, typename Translate>
   void CallFor(Request request, absl::Duration timeout, absl::AnyInvocable<void(Answer) &&> done, Translate translate);
   void RunOnApply(Task task);
+  NodeHealth::Sources SourcesForHealth();
   Monitor::Sources SourcesForMonitor();
   std::string WhyNoLeader();
   void RunOnEngine(absl::AnyInvocable<void(quorum::Engine*) &&> task);
@@ -136,8 +140,7 @@ class NodeImpl final : public Node {
   const std::unique_ptr<BrokerLayer> layer_;  // null: only the cluster layer
 
   raft_topics::Plane* const raft_ = RaftPlaneIn(dependencies_);  // null: no Raft groups
-  raft_topics::PlaneHealth raft_health_{raft_};
-  std::shared_ptr<raft_topics::ReplicaDesk> desk_;  // null if `raft_` is
+  std::shared_ptr<raft_topics::ReplicaDesk> desk_;               // null if `raft_` is
   AccessControl access_{options_, dependencies_.clock, dependencies_.log_sink};
   NodeTls tls_{options_, dependencies_};
   StatusBoard status_;
@@ -174,6 +177,7 @@ class NodeImpl final : public Node {
   absl::Status shutdown_result_;
   bool is_shut_down_ = false;
 
+  NodeHealth health_{options_, dependencies_, SourcesForHealth()};
   Monitor monitor_{options_, dependencies_, SourcesForMonitor()};
 };
 

@@ -5,7 +5,6 @@
 #include <optional>
 #include <utility>
 
-#include "auth/issuer_problems.h"
 #include "base/log_levels.h"
 #include "base/memory_budget.h"
 #include "base/metrics_builder.h"
@@ -251,7 +250,7 @@ std::vector<http::DiskFacts> ProtocolServer::DescribeDisks() const {
 }
 
 std::vector<HealthProblem> ProtocolServer::Problems() const {
-  std::vector<HealthProblem> problems = IssuerProblems(*given_.options);
+  std::vector<HealthProblem> problems;
   if (records_ != nullptr) AppendProblems(records_->Problems(), &problems);
   AppendProblems(recent_problems_->List(given_.clock->Now()), &problems);
   AppendProblems(given_.access->Problems(), &problems);

@@ -9,6 +9,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 
 namespace quorate::node {
 
@@ -34,8 +35,7 @@ std::vector<HealthProblem> PublisherHub::Problems() const {
   if (age < kHangsAfter) return {};
   const std::string cause =
       absl::StrCat("the application has been in ", calls_.front()->what, " for ", absl::ToInt64Seconds(age), "s");
-  return {{"apply_hangs", cause, "Find what the callback waits for, or restart this process", HealthSeverity::kError,
-           Blocks::kNextStop}};
+  return {MakeProblem("apply_hangs/callback", cause)};
 }
 
 absl::Status PublisherHub::TryHost(absl::string_view what, absl::FunctionRef<void()> call) {

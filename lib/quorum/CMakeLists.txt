@@ -11,4 +11,5 @@ quorate_room(quorum
           checkpoint_offer.cc checkpoint_stream.cc database.cc database_note.cc inline_executor.cc
   COLD_SOURCES quorum_recovery.cc new_quorum.cc backup_files.cc backup_taker.cc prepared_restore.cc covered_damage.cc
           directory_role.cc
+          roll_call.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "quorate/status.h"
 
 namespace quorate::quorum {
@@ -186,10 +187,7 @@ void Admission::RefuseLateProposals(Instant now) {
 
 void Admission::ReportOverload(Instant now) {
   if (!std::exchange(overload_ends_at_, now + kCalmAfter).is_infinite()) return;
-  context_.problems.Raise({.kind = kOverloadedProblem,
-                           .message = "proposals arrive faster than this leader finishes them",
-                           .remedy = "Lower the load, or speed up the state machine, the disks or the links",
-                           .severity = HealthSeverity::kWarning});
+  context_.problems.Raise(MakeProblem(kOverloadedProblem, "proposals arrive faster than this leader finishes them"));
 }
 
 void Admission::ClearOverload() {

@@ -13,11 +13,12 @@ AnyMember::AnyMember(EngineContext& context, PeerLinks& peers, RepairLink& link,
       calls_(calls),
       feed_(feed),
       link_(context, peers, link),
-      desk_(context, link_, std::bind_front(&AnyMember::Serve, this)) {}
+      desk_(context, link_, std::bind_front(&AnyMember::Serve, this)) {
+  peers_.set_side_handler(this);
+}
 
 void AnyMember::Enable() {
   is_enabled_ = true;
-  peers_.set_side_handler(this);
   calls_.StampWith(&clocks_);
 }
 
@@ -103,7 +104,10 @@ void AnyMember::Serve(CallKind kind, absl::string_view request, absl::Duration t
 void AnyMember::OnSideMessage(const Message& message) {
   const std::optional<SideMessage> side = link_.Open(message);
   if (!side.has_value() || !context_.fault.ok()) return;
+  if (!is_enabled_ && side->topic != SideTopic::kRoll) return;
   switch (side->topic) {
+    case SideTopic::kRoll:
+      return roll_call_.Receive(*side);
     case SideTopic::kCalls:
       return side->is_answer ? caller_.Receive(*side) : desk_.Receive(*side);
     case SideTopic::kClock:
@@ -114,7 +118,7 @@ void AnyMember::OnSideMessage(const Message& message) {
 }
 
 void AnyMember::OnConnected(NodeId peer) {
-  if (!context_.fault.ok()) return;
+  if (!is_enabled_ || !context_.fault.ok()) return;
   clocks_.Ask(peer);
   caller_.PeerConnected(peer);
 }

@@ -1,7 +1,7 @@
 // File: quorum/any_member.h
 //
 // Connects the calls that work on any member to the engine: writes, SetVoters and comparisons
-// (docs/internals/any-member.md). A Node's quorum has none of them.
+// (docs/internals/any-member.md). A Node's quorum has only the roll call.
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_ANY_MEMBER_H_
@@ -13,6 +13,7 @@
 #include "quorum/commit_feed.h"
 #include "quorum/comparisons.h"
 #include "quorum/early_calls.h"
+#include "quorum/roll_call.h"
 #include "quorum/voter_clocks.h"
 #include "quorum/wanted_voters.h"
 #include "quorum/writes.h"
@@ -42,6 +43,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   // An orderly stop completes only the writes that are under way.
   void SendWaitingWrites();
   void OnTime(Instant now);
+  RollCall& roll_call() { return roll_call_; }
   void SetHistory(HistoryId history) { link_.SetHistory(history); }
   void FailAll(const absl::Status& why);
   [[nodiscard]] bool has_writes() const { return !writes_.empty(); }
@@ -66,7 +68,8 @@ class AnyMember final : private PeerLinks::SideHandler {
   bool is_enabled_ = false;
   EarlyCalls early_{context_};
   SideLink link_;
-  VoterClocks clocks_{context_, link_};
+  RollCall roll_call_{context_, peers_, link_};
+  VoterClocks clocks_{context_, link_, roll_call_.roll()};
   WantedVoters wanted_voters_{context_, calls_};
   LeaderDesk desk_;
   LeaderCaller caller_{context_, link_, calls_, desk_};

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "base/retry.h"
 
 namespace quorate::quorum {
@@ -124,11 +125,8 @@ void CheckpointOffer::Make() {
   context_.RunLater(kCheckpointSlowAfter, [this, began_at = began_at_] {
     if (!making_ || began_at != began_at_ || !context_.fault.ok()) return;
     context_.problems.Raise(
-        {.kind = kCheckpointSlow,
-         .message = absl::StrCat("a checkpoint for a member has been under way for over ",
-                                 absl::FormatDuration(kCheckpointSlowAfter)),
-         .remedy = "Wait if the state is large. Otherwise find what Checkpoint waits for, or transfer the leadership.",
-         .severity = HealthSeverity::kWarning});
+        MakeProblem(kCheckpointSlow, absl::StrCat("a checkpoint for a member has been under way for over ",
+                                                  absl::FormatDuration(kCheckpointSlowAfter))));
   });
   context_.sink->CaptureForPeer(
       context_.OnStrand([this](absl::StatusOr<CapturedState>& captured) { OnCaptured(captured); }));
@@ -205,10 +203,8 @@ void CheckpointOffer::DropIfIdle() {
 }
 
 void CheckpointOffer::ReportFailure(absl::string_view cause) {
-  context_.problems.Raise(
-      {.kind = kCheckpointFailing,
-       .message = absl::StrCat("a member waits for a checkpoint, and this one can't make it: ", cause),
-       .remedy = "Remove that cause, or transfer the leadership."});
+  context_.problems.Raise(MakeProblem(
+      kCheckpointFailing, absl::StrCat("a member waits for a checkpoint, and this one can't make it: ", cause)));
   if (!watches_idleness_) DropIfIdle();
 }
 

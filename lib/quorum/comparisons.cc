@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "quorate/status.h"
 #include "quorum/writes.h"
 
@@ -199,12 +200,9 @@ void Comparisons::NoteVerdict(uint64_t token, Question verdict, Majority majorit
     });
   }
   if (verdict != Question::kYouDiffer) return context_.problems.Clear("replica_differs");
-  context_.problems.Raise({.kind = "replica_differs",
-                           .message = absl::StrCat("at the last comparison, no majority had the state of node ",
-                                                   context_.options.self.id.value()),
-                           .remedy = "Compare again while all voters run one version. Start only a member that reports "
-                                     "replica_unsound empty.",
-                           .severity = HealthSeverity::kError});
+  context_.problems.Raise(MakeProblem(
+      "replica_differs",
+      absl::StrCat("at the last comparison, no majority had the state of node ", context_.options.self.id.value())));
 }
 
 }  // namespace quorate::quorum

@@ -1,6 +1,7 @@
 #include "quorum/directory_watch.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "quorum/engine_context.h"
 #include "storage/layout.h"
 
@@ -27,12 +28,10 @@ void CheckDirectoryLater(EngineContext& context, const std::string& place) {
 
 void ReportIfGone(FileSystem* files, const std::string& log, const std::string& top, ProblemList* problems) {
   if (HasMetaProperties(files, log).value_or(true)) return problems->Clear(kDirectoryGoneProblem);
-  problems->Raise({.kind = kDirectoryGoneProblem,
-                   .message = absl::StrCat(log, " was deleted or moved, so the next start will lack its records"),
-                   .remedy = absl::StrCat("Put it back. Or, if the other voters are well, stop this one, move ", top,
-                                          " aside, and start it as on a new disk."),
-                   .severity = HealthSeverity::kError,
-                   .blocks = Blocks::kNextStop});
+  problems->Raise(MakeProblem(kDirectoryGoneProblem,
+                              absl::StrCat(log, " was deleted or moved, so the next start will lack its records"),
+                              absl::StrCat("Put it back. Or, if the other voters are well, stop this one, move ", top,
+                                           " aside, and start it as on a new disk.")));
 }
 
 void WatchDirectory(EngineContext& context) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 
 namespace quorate::quorum {
 
@@ -73,15 +74,12 @@ void DiskWatch::Report() {
   if (room.refuses_checkpoints()) effect = "retains no log, and makes no checkpoint";
   if (room.is_full()) effect = "refuses proposals that free no space, and lets another voter lead";
   if (room.FetchCredit() == 0) effect = "takes no more records";
-  Blocks blocks = room.is_full() ? Blocks::kNextStop : Blocks::kNothing;
+  absl::string_view row = room.is_full() ? kKind : "disk_full/near";
   // Every read and write on this member waits for records that it can't take.
   const raft::Core& core = *context_.core;
-  if (room.FetchCredit() == 0 && core.backlog().committed > core.log_end().end) blocks = Blocks::kReadiness;
-  context_.problems.Raise({.kind = kKind,
-                           .message = absl::StrCat(room.Text(), ", so this member ", effect),
-                           .remedy = absl::StrCat("Free space on the disk of ", place_, ", or enlarge it."),
-                           .severity = room.is_full() ? HealthSeverity::kError : HealthSeverity::kWarning,
-                           .blocks = blocks});
+  if (room.FetchCredit() == 0 && core.backlog().committed > core.log_end().end) row = "disk_full/behind";
+  context_.problems.Raise(MakeProblem(row, absl::StrCat(room.Text(), ", so this member ", effect),
+                                      absl::StrCat("Free space on the disk of ", place_, ", or enlarge it.")));
 }
 
 }  // namespace quorate::quorum

@@ -106,6 +106,7 @@ Engine::Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSin
           std::move(options), std::move(dependencies), sink, [this] { Flush(); },
           [this](absl::Status cause) { Halt(std::move(cause)); }),
       snapshot_schedule_(context_.options.snapshots, Now()) {
+  any_member_.roll_call().AnswerWith([this] { return Describe().problems; });
   context_.heal = [this](Offset from) { return healer_.ReadFailed(from); };
   if (context_.snapshots == nullptr) {
     snapshot_schedule_.Disable(
@@ -490,10 +491,17 @@ QuorumDescription Engine::Describe() {
     out.level = level_gate_.level();
     const bool is_state_outside_log = out.leader != kNoNode && snapshot_driver_.IsStateOutsideLog();
     out.problems =
-        context_.problems.List(ObserveProblems({context_, out, peers_, health_, catch_up_, is_state_outside_log}));
+        context_.problems.List(ObserveProblems({context_, out, peers_, health_, catch_up_, any_member_.roll_call(),
+                                                snapshot_schedule_, is_state_outside_log}));
     out.not_ready = WhatBlocks(out.problems, Blocks::kReadiness);
   });
   return out;
+}
+
+RollResult Engine::CallRoll() {
+  RollResult result;
+  context_.strand.RunAndWait([&] { result = any_member_.roll_call().Call(); });
+  return result;
 }
 
 // ---- On the strand ----

@@ -95,6 +95,10 @@ class Engine final {
   QuorumDescription Describe();
   void CollectMetrics(MetricsBuilder* out) { context_.metrics.Collect(Describe(), out); }
   ProblemList& problems() { return context_.problems; }
+  RollResult CallRoll();
+  void AskForClocks() {
+    context_.RunUnlessStopped([this] { any_member_.roll_call().AskForClocks(); });
+  }
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
@@ -107,6 +111,8 @@ class Engine final {
   // Before Start: see CoreConfig::observers_keep_data.
   void HeedObservers() { observers_keep_data_ = true; }
 
+  // Before Start: the owner decides the remedies of the problems.
+  void SetOwner(QuorumOwner owner) { context_.owner = owner; }
   // Before Start: see inline_executor.h.
   void ApplyInline() { context_.applies_inline = true; }
 
@@ -114,6 +120,7 @@ class Engine final {
   // Before Start. `tenancy` outlives the engine.
   void MoveInto(Tenancy* tenancy) {
     context_.tenancy = tenancy;
+    SetOwner(tenancy->owner());
     context_.snapshots->ShareDisk(&tenancy->resources());
     context_.strand.PrepareRunnersWith([this] {
       if (context_.core != nullptr) context_.core->Prefetch();

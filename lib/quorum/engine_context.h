@@ -22,6 +22,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/metrics.h"
+#include "base/problem_kinds.h"
 #include "base/problem_list.h"
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
@@ -192,6 +193,7 @@ struct EngineContext {
   Tenancy* tenancy = nullptr;   // null unless a QuorumHost runs this node; set before the start
   bool applies_inline = false;  // see inline_executor.h; likewise
 
+  QuorumOwner owner = QuorumOwner::kMember;  // likewise
   QuorumMetrics metrics;
   // Runs `note` on this member's metrics, and on those that its host keeps for all groups.
   template <typename Note>

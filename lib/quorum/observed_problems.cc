@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
+#include "raft/voter_set.h"
 
 namespace quorate::quorum {
 namespace {
@@ -18,102 +21,137 @@ absl::Duration OrdinaryLagMax(const EngineContext& context) {
   return std::max(absl::Seconds(5), 4 * context.options.timeouts.fetch);
 }
 
+// A broker serves without its vote.
+bool IsRemovedBroker(const ObservedMember& member) {
+  return member.context.owner == QuorumOwner::kBroker && !member.quorum.not_ready.empty() &&
+         member.context.core->history().removed;
+}
+
 // Returns the first of the steps toward readiness that the member hasn't completed.
 std::optional<HealthProblem> FindMissingStep(const ObservedMember& member) {
-  const auto missing = [](const char* kind, std::string cause, const char* remedy,
-                          HealthSeverity severity = HealthSeverity::kWarning) {
-    return HealthProblem{kind, std::move(cause), remedy, severity, Blocks::kReadiness};
-  };
+  const QuorumOwner owner = member.context.owner;
   // A member looks for the leader only after the repair of its start.
-  if (member.context.core == nullptr && !member.context.damage.empty()) {
-    return missing("no_leader", member.health.NoLeaderText(),
-                   "Wait while this member copies what it lacks, and keep the others running", HealthSeverity::kError);
-  }
-  if (member.quorum.leader == kNoNode) {
-    return missing("no_leader", member.health.NoLeaderText(),
-                   "Start the missing members, and check that they reach each other", HealthSeverity::kError);
-  }
+  if (member.context.core == nullptr && !member.context.damage.empty())
+    return MakeProblem("no_leader/repair", member.health.NoLeaderText());
+  if (member.quorum.leader == kNoNode) return MakeProblem(owner, "no_leader", member.health.NoLeaderText());
   std::string backlog = member.catch_up.Describe();
-  if (!member.quorum.not_ready.empty()) {
-    return missing("not_voting", absl::StrCat(member.quorum.not_ready, backlog.empty() ? "" : "; ", backlog),
-                   "Wait, unless the cause names a step to take");
+  if (!member.quorum.not_ready.empty() && !IsRemovedBroker(member)) {
+    return MakeProblem(owner, "not_voting",
+                       absl::StrCat(member.quorum.not_ready, backlog.empty() ? "" : "; ", backlog));
   }
   if (backlog.empty() && member.is_state_outside_log) backlog = "no snapshot has the existing state yet";
   if (backlog.empty()) return std::nullopt;
-  return missing("catching_up", std::move(backlog), "Wait, and stop no other member meanwhile");
+  return MakeProblem("catching_up", std::move(backlog));
 }
 
 void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* problems) {
   const QuorumDescription& quorum = member.quorum;
   const auto text = [](absl::Duration age) { return absl::FormatDuration(absl::Trunc(age, absl::Milliseconds(1))); };
   if (quorum.apply_stalled) {
-    problems->push_back({"apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age),
-                         "Find what the call waits for, or restart this member", HealthSeverity::kError,
-                         Blocks::kReadiness});
+    problems->push_back(
+        MakeProblem("apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age)));
   } else if (const absl::Duration lag = member.catch_up.Lag(); lag > kApplyLagMax) {
     if (member.context.tenancy != nullptr && quorum.apply_age > kApplyLagMax) {
-      problems->push_back({"apply_hangs",
-                           "its state machine has applied none of the waiting records for " + text(quorum.apply_age),
-                           "Find what the state machine or a callback waits for, or restart this process",
-                           HealthSeverity::kError, Blocks::kReadiness});
+      problems->push_back(MakeProblem(
+          "apply_hangs", "its state machine has applied none of the waiting records for " + text(quorum.apply_age)));
     } else {
-      problems->push_back({"apply_behind", "committed records wait " + text(lag) + " for the state machine",
-                           "Read and write at other members, and speed this one up or lower the load",
-                           HealthSeverity::kWarning, Blocks::kReadiness});
+      problems->push_back(
+          MakeProblem("apply_behind", "committed records wait " + text(lag) + " for the state machine"));
     }
   }
   const absl::Duration disk_stall = member.context.options.timeouts.disk_stall;
   if (disk_stall > absl::ZeroDuration() && quorum.disk_age >= disk_stall) {
-    problems->push_back({"slow_disk", "the log's disk has been in one write for " + text(quorum.disk_age),
-                         "Check the disk, and replace it if this lasts", HealthSeverity::kWarning, Blocks::kNextStop});
+    problems->push_back(MakeProblem("slow_disk", "the log's disk has been in one write for " + text(quorum.disk_age)));
   }
-  if (!quorum.damage.empty()) {
-    problems->push_back({"damaged", quorum.damage, "Keep the other members running, because the repair needs them",
-                         HealthSeverity::kWarning, Blocks::kNextStop});
-  }
-  if (!quorum.history_conflict.empty()) {
-    problems->push_back({"history_conflict", quorum.history_conflict,
-                         "Decide which history to keep, and let the other members rejoin it", HealthSeverity::kError,
-                         Blocks::kNextStop});
-  }
+  if (!quorum.damage.empty()) problems->push_back(MakeProblem("damaged", quorum.damage));
+  if (!quorum.history_conflict.empty())
+    problems->push_back(MakeProblem(member.context.owner, "history_conflict", quorum.history_conflict));
+  if (std::optional<HealthProblem> clock = member.roll_call.roll().CheckClock(*member.context.dependencies.clock))
+    problems->push_back(*std::move(clock));
+}
+
+// An application that wants its whole log sets the policy's bound to 0.
+void ObserveLogSize(const ObservedMember& member, std::vector<HealthProblem>* problems) {
+  constexpr uint64_t kMissedSnapshotsMax = 4;
+  const uint64_t bound = member.context.options.snapshots.log_bytes;
+  const uint64_t bytes = member.snapshots.bytes_since_last();
+  if (bound == 0 || bytes / bound < kMissedSnapshotsMax || !member.snapshots.IsUnable(member.context.Now())) return;
+  problems->push_back(MakeProblem("log_unbounded", absl::StrCat("no snapshot can be taken, so the log has grown by ",
+                                                                bytes, " bytes, which each start replays")));
+}
+
+bool ReachesVoter(const ObservedMember& member, NodeId voter) {
+  // A host's sleeping followers don't talk to each other, so only the leader hears that a closed replica is back.
+  const Tenancy* const host = member.context.tenancy;
+  if (host != nullptr && member.quorum.role == ReplicaRole::kFollower) return !host->IsHostDown(voter);
+  return member.peers.IsConnected(voter);
+}
+
+bool TrailsLeader(const ObservedMember& member, const ReplicaStatus& voter) {
+  const EngineContext& context = member.context;
+  if (context.dependencies.clock->WallNow() - voter.last_caught_up > OrdinaryLagMax(context)) return true;
+  // An older release answers no roll call, but its fetches say that it loads a snapshot or replays its log.
+  return !member.roll_call.IsUnderstoodBy(voter.key.id) &&
+         std::ranges::any_of(context.core->Progress(), [&](const raft::ReplicaProgress& replica) {
+           return replica.key == voter.key && replica.busy;
+         });
 }
 
 // Every voter is connected to all others, but only the leader knows their progress.
 void ObserveOtherVoters(const ObservedMember& member, std::vector<HealthProblem>* problems) {
-  const EngineContext& context = member.context;
-  const absl::Duration lag_max = OrdinaryLagMax(context);
+  const NodeId self = member.context.options.self.id;
   for (const ReplicaStatus& voter : member.quorum.voters) {
-    if (voter.key.id == context.options.self.id) continue;
-    if (!member.peers.IsConnected(voter.key.id)) {
+    if (voter.key.id == self) continue;
+    if (!ReachesVoter(member, voter.key.id)) {
+      problems->push_back(UnreachableVoter(member.context.owner, self, voter.key));
+    } else if (member.quorum.role == ReplicaRole::kLeader && TrailsLeader(member, voter)) {
       problems->push_back(
-          {"voter_unreachable",
-           absl::StrCat("node ", context.options.self.id.value(), " has no connection to voter ", voter.key.id.value()),
-           "Start that member, or check its address and its certificate", HealthSeverity::kWarning, Blocks::kNextStop});
-    } else if (member.quorum.role == ReplicaRole::kLeader &&
-               context.dependencies.clock->WallNow() - voter.last_caught_up > lag_max) {
-      problems->push_back({"voter_behind", absl::StrCat("voter ", voter.key.id.value(), " is behind the leader's log"),
-                           "Wait, or look at that member's own problems", HealthSeverity::kWarning, Blocks::kNextStop});
+          MakeProblem("voter_behind", absl::StrCat("voter ", voter.key.id.value(), " is behind the leader's log")));
     }
+  }
+}
+
+// A member has no seat between the removal of its lost disk and the addition of its new one, nor after a recovery.
+// A list with directories was stored at the founding, and says nothing about today's wish.
+void ObserveEmptySeats(const EngineContext& context, std::vector<HealthProblem>* problems) {
+  const raft::VoterSet voters(context.core->VotersAsOf(context.core->log_end().end));
+  std::set<NodeId> wanted;
+  for (const ReplicaKey& replaced : voters.notes().replaced) {
+    if (voters.KeepsSeatFor(replaced.id)) wanted.insert(replaced.id);
+  }
+  for (const Voter& listed : context.options.initial_voters) {
+    // A recovery drops the other voters by their ids, and they join again. An operator removes a directory.
+    bool was_removed = false;
+    for (const ReplicaKey& removed : voters.removed()) {
+      if (removed.id == listed.key.id) was_removed = !removed.directory.is_zero();
+    }
+    if (listed.key.directory.is_zero() && !was_removed && !voters.notes().is_closed) wanted.insert(listed.key.id);
+  }
+  for (const NodeId node : wanted) {
+    if (std::ranges::any_of(context.core->voters(), [node](const Voter& voter) { return voter.key.id == node; }))
+      continue;
+    problems->push_back(
+        MakeProblem("too_few_voters", absl::StrCat("node ", node.value(), " is a member, but doesn't vote yet")));
   }
 }
 
 }  // namespace
 
 std::vector<HealthProblem> ObserveProblems(const ObservedMember& member) {
+  if (!member.quorum.fault.ok()) return {MakeProblem("halted", std::string(member.quorum.fault.message()))};
   std::vector<HealthProblem> problems;
-  if (!member.quorum.fault.ok()) {
-    problems.push_back({"halted", std::string(member.quorum.fault.message()),
-                        "Remove the cause, and restart this member", HealthSeverity::kError, Blocks::kLiveness});
-    return problems;
-  }
-  if (std::optional<HealthProblem> step = FindMissingStep(member)) problems.push_back(*std::move(step));
+  const std::optional<HealthProblem> step = FindMissingStep(member);
+  if (step.has_value()) problems.push_back(*step);
   if (member.context.stopping || member.context.stopped) {
-    problems.push_back({kStoppingProblem, "this node was told to stop", "Start it again", HealthSeverity::kWarning,
-                        Blocks::kReadiness});
+    problems.push_back(MakeProblem(kStoppingProblem, "this node was told to stop"));
     return problems;
   }
   ObserveOwnParts(member, &problems);
-  if (member.quorum.is_voter) ObserveOtherVoters(member, &problems);
+  ObserveLogSize(member, &problems);
+  if (!member.quorum.is_voter) return problems;
+  ObserveOtherVoters(member, &problems);
+  // A replica that catches up passes through voter sets that have ended long ago. A host counts its groups' voters.
+  if (!step.has_value() && member.context.tenancy == nullptr) ObserveEmptySeats(member.context, &problems);
   return problems;
 }
 

@@ -13,6 +13,8 @@
 #include "quorum/engine_context.h"
 #include "quorum/health.h"
 #include "quorum/peer_links.h"
+#include "quorum/roll_call.h"
+#include "quorum/snapshot_schedule.h"
 
 namespace quorate::quorum {
 
@@ -22,6 +24,8 @@ struct ObservedMember {
   const PeerLinks& peers;
   const Health& health;
   const CatchUp& catch_up;
+  const RollCall& roll_call;
+  const SnapshotSchedule& snapshots;
   bool is_state_outside_log = false;
 };
 

@@ -9,6 +9,8 @@
 #include "absl/strings/str_join.h"
 #include "base/guarded_log_sink.h"
 #include "base/host_handle.h"
+#include "base/probes.h"
+#include "base/recognizable.h"
 #include "base/threads.h"
 #include "base/voter_check.h"
 #include "quorate/limits.h"
@@ -200,7 +202,7 @@ absl::Status CheckOwners(const QuorumOptions& options, const QuorumDependencies&
 }
 
 // What the host holds. Destroyed by one of its own callbacks, a node doesn't call the state machine any more.
-class Handle final : public QuorumNode {
+class Handle final : public Recognizable<Handle, QuorumNode> {
  public:
   explicit Handle(std::unique_ptr<HostNode> node) : node_(std::move(node)) {}
 
@@ -253,6 +255,7 @@ class Handle final : public QuorumNode {
   void Unwatch(uint64_t id) override { node_->Unwatch(id); }
   [[nodiscard]] QuorumDescription Describe() const override { return node_->Describe(); }
   [[nodiscard]] Metrics CollectMetrics() const override { return node_->CollectMetrics(); }
+  [[nodiscard]] RollResult CallRoll() const { return node_->CallRoll(); }
   void RaiseHealthProblem(const HealthProblem& problem) override { node_->RaiseHealthProblem(problem); }
   void ClearHealthProblem(absl::string_view kind) override { node_->ClearHealthProblem(kind); }
   [[nodiscard]] HostVersion LowestHostVersion() const override { return node_->LowestHostVersion(); }
@@ -292,7 +295,19 @@ absl::Status PrepareStateMachine(const QuorumOptions& options, QuorumDependencie
 }
 
 }  // namespace
+
+RollResult CallRoll(const QuorumNode& node) {
+  if (const Handle* const own = Handle::Recognize(&node)) return own->CallRoll();
+  return [] { return std::vector<HealthProblem>(); };
+}
+
 }  // namespace quorum
+
+absl::Status QuorumNode::WaitUntilInSync(absl::Duration timeout) const {
+  return AwaitProbe(Blocks::kNextStop, timeout, [this](absl::Duration patience) {
+    return CheckInSync([this] { return Describe().problems; }, [this] { return quorum::CallRoll(*this); }, patience);
+  });
+}
 
 absl::StatusOr<std::unique_ptr<QuorumNode>> QuorumNode::Create(QuorumOptions options, QuorumDependencies dependencies) {
   return quorum::CreateNode(std::move(options), std::move(dependencies), /*tenancy=*/nullptr);

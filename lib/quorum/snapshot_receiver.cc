@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 
 namespace quorate::quorum {
 
@@ -35,10 +36,7 @@ std::unique_ptr<SnapshotWriter> SnapshotReceiver::Close() {
 }
 
 HealthProblem TransferProblem(absl::string_view cause) {
-  return {.kind = kTransferFailing,
-          .message = absl::StrCat("the download of a peer's state has failed: ", cause),
-          .remedy = "The member tries again. If that fails too, check the room on its disk, and the sender's log.",
-          .blocks = Blocks::kNextStop};
+  return MakeProblem(kTransferFailing, absl::StrCat("the download of a peer's state has failed: ", cause));
 }
 
 }  // namespace quorate::quorum

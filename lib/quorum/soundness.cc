@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "base/final_error.h"
+#include "base/problem_kinds.h"
 #include "quorate/limits.h"
 #include "quorum/engine.h"
 #include "storage/layout.h"
@@ -94,11 +95,7 @@ void Soundness::Publish() {
   const std::string remark = kept.ok() ? "" : absl::StrCat("; a restart would forget that: ", kept.message());
   const auto report = [&](const char* kind, const std::string& cause, const char* remedy) {
     if (cause.empty()) return engine_->problems().Clear(kind);
-    engine_->problems().Raise({.kind = kind,
-                               .message = cause + remark,
-                               .remedy = remedy + HowToOverrule(),
-                               .severity = HealthSeverity::kError,
-                               .blocks = Blocks::kReadiness});
+    engine_->problems().Raise(MakeProblem(kind, cause + remark, remedy + HowToOverrule()));
   };
   report("replica_unsound", verdict_.difference,
          "Stop this member, set its data directory and its database aside, and start it empty.");

@@ -14,6 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/problem_kinds.h"
 #include "quorate/environment.h"
 #include "quorate/types.h"
 #include "quorum/host_resources.h"
@@ -42,6 +43,7 @@ class Tenancy {
   virtual ~Tenancy() = default;
   // The host may call `engine` until the engine has stopped its transport.
   virtual void Attach(Engine* engine) = 0;
+  [[nodiscard]] virtual QuorumOwner owner() const = 0;  // any thread may call it
   virtual void Update(const Report& report) = 0;
   // `pending` is the size of the group's other uncommitted proposals. Fails with kOverloaded.
   virtual absl::Status AdmitProposal(size_t bytes, size_t pending) = 0;

@@ -70,7 +70,9 @@ void VoterClocks::Receive(const SideMessage& message) {
   }
   const Reading reading{std::clamp<int64_t>(in.Take<int64_t>(), 0, INT64_MAX / 2), context_.Now()};
   const bool is_fresh = Instant::FromNanos(asked_ns) >= reading.at + -kClockRoundTripMax;
-  if (in.ok() && is_fresh && Votes(message.from.replica.id)) readings_[message.from.replica.id] = reading;
+  if (!in.ok() || !is_fresh || !Votes(message.from.replica.id)) return;
+  readings_[message.from.replica.id] = reading;
+  roll_.Note(reading.at, message.from.replica, {Instant::FromNanos(asked_ns), absl::FromUnixMillis(reading.wall_ms)});
 }
 
 }  // namespace quorate::quorum

@@ -11,13 +11,14 @@
 #include <cstdint>
 #include <map>
 
+#include "base/roll.h"
 #include "quorum/side_link.h"
 
 namespace quorate::quorum {
 
 class VoterClocks {
  public:
-  VoterClocks(EngineContext& context, SideLink& link) : context_(context), link_(link) {}
+  VoterClocks(EngineContext& context, SideLink& link, Roll& roll) : context_(context), link_(link), roll_(roll) {}
 
   // Returns 0, which leaves the time where it is, until the clocks of a majority are known.
   [[nodiscard]] int64_t StampMs() const;
@@ -37,6 +38,7 @@ class VoterClocks {
 
   EngineContext& context_;
   SideLink& link_;
+  Roll& roll_;  // reports a wrong clock
   std::map<NodeId, Reading> readings_;
   Instant next_round_;
 };

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/problem_kinds.h"
 #include "base/voter_check.h"
 #include "quorate/status.h"
 #include "raft/control_records.h"
@@ -239,11 +240,9 @@ void WantedVoters::OnTime(Instant now) {
   const std::set<int32_t> listed = NodeIdsOf(options.initial_voters), members = MemberIdsOf(voters);
   if (listed == members) return context_.problems.Clear("members_outdated");
   context_.problems.Raise(
-      {.kind = "members_outdated",
-       .message = absl::StrCat("node ", options.self.id.value(), " was started with the members ",
-                               absl::StrJoin(listed, ", "), ", but the quorum has ", absl::StrJoin(members, ", ")),
-       .remedy = "Pass the present list at its next start, or call SetMembers with the wanted one.",
-       .severity = HealthSeverity::kWarning});
+      MakeProblem("members_outdated",
+                  absl::StrCat("node ", options.self.id.value(), " was started with the members ",
+                               absl::StrJoin(listed, ", "), ", but the quorum has ", absl::StrJoin(members, ", "))));
 }
 
 }  // namespace quorate::quorum

@@ -354,10 +354,12 @@ bool CoreImpl::HaltIfLeftBehind(const Message& message) {
     return false;
   roles_.HaltWith(
       Reason::kWrongCluster,
-      absl::StrCat("this node was left behind: it is in epoch ", state_.epoch.value(), ", and node ",
-                   message.from.id.value(), " is in epoch ", epoch,
-                   " of a quorum that was formed anew after a lost majority. This log is unchanged. To discard it and "
-                   "join, run quorate storage recover-quorum --rejoin, or call RejoinQuorum"));
+      absl::StrCat(
+          "this node was left behind: it is in epoch ", state_.epoch.value(), ", and node ", message.from.id.value(),
+          " is in epoch ", epoch, " of a quorum that was formed anew after a lost majority. This log is unchanged",
+          state_.config.links_are_monitored
+              ? ""
+              : ". To discard it and join, run quorate storage recover-quorum --rejoin, or call RejoinQuorum"));
   return true;
 }
 

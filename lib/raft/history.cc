@@ -382,11 +382,22 @@ std::string History::DescribeConflict() const {
   for (const auto& [node, conflict] : conflicts_) {
     others.push_back(absl::StrCat("node ", node.value(), " has ", NameOfHistory(conflict.history)));
   }
+  // A host's groups have other remedies than a single quorum, and their problems name those.
+  const bool advises = !state_.config.links_are_monitored;
+  // A probe has no epoch, so it can arrive before the message at which a replica halts as left behind.
+  const auto is_recovered = [](const auto& each) { return OriginOf(each.second.history) == HistoryOrigin::kRecovered; };
+  if (OriginOf(state_.history()) != HistoryOrigin::kRecovered && std::ranges::all_of(conflicts_, is_recovered)) {
+    return absl::StrCat(
+        "node ", self, " has missed a recovery: ", absl::StrJoin(others, " and "), ". It keeps its files",
+        advises ? ". To discard its log and join, run quorate storage recover-quorum --rejoin, or call RejoinQuorum"
+                : "");
+  }
   return absl::StrCat(
       "this cluster id was founded more than once: node ", self, " has ", NameOfHistory(state_.history()), ", but ",
-      absl::StrJoin(others, " and "),
-      ". Each keeps its files. Choose one history, stop the other nodes and move their directories away. "
-      "If the chosen one lacks a majority, run quorate storage recover-quorum on it, or call FormNewQuorum");
+      absl::StrJoin(others, " and "), ". Each keeps its files",
+      advises ? ". Choose one history, stop the other nodes and move their directories away. "
+                "If the chosen one lacks a majority, run quorate storage recover-quorum on it, or call FormNewQuorum"
+              : "");
 }
 
 std::string History::DescribeBlankVoters() const {
@@ -397,13 +408,15 @@ std::string History::DescribeBlankVoters() const {
     return "";  // the survey names the remedy
   }
   if (state_.LeaderForPeers().id != kNoNode || !conflicts_.empty() || (!exists && state_.log_is_empty())) return "";
-  constexpr absl::string_view kRecover =
-      "run quorate storage recover-quorum on a node that has the records, or call FormNewQuorum";
+  const absl::string_view recover =
+      state_.config.links_are_monitored
+          ? "recover it from a replica that has the records"
+          : "run quorate storage recover-quorum on a node that has the records, or call FormNewQuorum";
   if (state_.stored.blank && voters.size() == 1) {
     return absl::StrCat(
         "it started empty, and waits for the leader of the quorum that exists. If that quorum has lost its voters' "
         "disks, ",
-        kRecover);
+        recover);
   }
   std::map<NodeId, ReplicaKey> disks = new_disks_;
   if (state_.stored.blank || !state_.is_voter()) disks[state_.config.self.id] = state_.config.self;
@@ -421,7 +434,7 @@ std::string History::DescribeBlankVoters() const {
     return absl::StrCat(
         "too many voters (", who,
         ") started empty although the quorum exists, so committed records may be lost: bring their disks back, or ",
-        kRecover);
+        recover);
   }
   return absl::StrCat(who,
                       " started empty after the founding, which looks like a lost disk, and can't complete a "

@@ -113,6 +113,8 @@ Seat Joining::seat() const {
 std::string Joining::DescribeWait() const {
   if (state_.is_voter() && IsCatchingUp()) return "is catching up with what was committed while it was down";
   if (state_.is_voter() || wish_.change.has_value()) return "doesn't vote yet: it has asked the leader to add it";
+  if (state_.config.links_are_monitored)
+    return "isn't in the voter set, so it only observes";  // its host has the remedy
   if (const Voter* lost = state_.voters_in_force().FindById(state_.config.self.id)) {
     return absl::StrCat("doesn't vote, because the voter set has its other directory ", lost->key.directory.ToString(),
                         ": remove that voter and add this node (quorate metadata-quorum remove-controller and "

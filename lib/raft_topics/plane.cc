@@ -1,6 +1,7 @@
 #include "raft_topics/plane.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <future>
 #include <set>
@@ -16,6 +17,7 @@
 #include "quorum/guarded.h"
 #include "raft_topics/context.h"
 #include "raft_topics/decisions.h"
+#include "raft_topics/plane_health.h"
 #include "raft_topics/reconciler.h"
 #include "raft_topics/replica_table.h"
 #include "storage/directory_marks.h"
@@ -39,7 +41,6 @@ class HostedPlane final : public Plane {
 
   [[nodiscard]] ReplicaPtr Find(const PartitionId& id) const override { return replicas_.Find(id); }
   [[nodiscard]] std::vector<ReplicaPtr> Replicas() const override { return replicas_.All(); }
-  [[nodiscard]] size_t unopened() const override { return replicas_.unopened(); }
   [[nodiscard]] std::vector<HealthProblem> Problems() const override { return replicas_.Problems(); }
   [[nodiscard]] std::string path() const override { return context_.path; }
   [[nodiscard]] DirectoryId disk() const override { return disk_; }
@@ -162,6 +163,7 @@ class HostedPlane final : public Plane {
   }
   absl::Status PrepareHost(const Parts& parts, multiraft::Host::Parts* host);
 
+  multiraft::GroupsOwner AsOwner() const;
   // On the lane.
   void Tick(uint64_t number);
   void Apply(const MetadataImagePtr& image, const MetadataDelta& delta);
@@ -191,6 +193,8 @@ class HostedPlane final : public Plane {
   bool is_running_ QUORATE_GUARDED_BY(mutex_) = false;
   bool has_learned_ QUORATE_GUARDED_BY(mutex_) = false;
   Known shown_ QUORATE_GUARDED_BY(mutex_);
+  MetadataImagePtr shown_image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();
+  std::atomic<bool> knows_hosts_ = false;  // from current metadata
 };
 
 // ---- The start ----
@@ -233,12 +237,24 @@ absl::Status HostedPlane::PrepareHost(const Parts& parts, multiraft::Host::Parts
   return absl::OkStatus();
 }
 
+multiraft::GroupsOwner HostedPlane::AsOwner() const {
+  const auto purpose_of = [this](const ClusterId& group) {
+    multiraft::GroupPurpose purpose;
+    if (const MutexLock lock(mutex_); const KnownTopic* const topic = shown_.TopicOf(group))
+      purpose = PurposeOf(*shown_image_, *topic, group);
+    purpose.is_shelved = replicas_.IsShelved(group);
+    return purpose;
+  };
+  return {QuorumOwner::kTopic, purpose_of, [this] { return knows_hosts_.load(); }};
+}
+
 absl::Status HostedPlane::Open(Parts parts) {
   multiraft::Host::Parts host{.cluster = parts.cluster,
                               .members = {{{parts.self}, {parts.address}}},
                               .transport = std::move(parts.transport),
                               .random = parts.random,
-                              .least_level = kFirstLevelOfTopics};
+                              .least_level = kFirstLevelOfTopics,
+                              .owner = AsOwner()};
   if (absl::Status prepared = PrepareHost(parts, &host); !prepared.ok()) return prepared;
   context_.self = parts.self;
   context_.path = host.options.storage.path;
@@ -302,6 +318,10 @@ void HostedPlane::Tick(uint64_t number) {
 void HostedPlane::Apply(const MetadataImagePtr& image, const MetadataDelta& delta) {
   const bool was_current = context_.is_current();
   const MetadataImagePtr before = std::exchange(context_.image, image);
+  {
+    const MutexLock lock(mutex_);
+    shown_image_ = image;
+  }
   // A snapshot lists no deletions. But two images with the same registration are of one history.
   const bool continues = delta.everything && was_current && context_.is_current();
   for (const KnownTopic& topic : context_.known.topics) {
@@ -362,6 +382,7 @@ bool HostedPlane::Learn() {
   });
   const bool has_news = next.topics != context_.known.topics;
   Adopt(std::move(next));
+  knows_hosts_ = true;
   return has_news;
 }
 

@@ -82,8 +82,6 @@ class Plane {
   // ---- For calls and tools ----
   [[nodiscard]] virtual ReplicaPtr Find(const PartitionId& id) const = 0;  // null unless it is open
   [[nodiscard]] virtual std::vector<ReplicaPtr> Replicas() const = 0;      // by id
-  // Counts the replicas that should be open, but have failed or are still opening. It lags by half a second.
-  [[nodiscard]] virtual size_t unopened() const = 0;
   // The topic that had this declared name when the metadata were last current.
   [[nodiscard]] virtual std::optional<KnownTopic> FindTopic(absl::string_view name) const = 0;
   [[nodiscard]] virtual std::optional<PartitionId> FindPartition(const ClusterId& group) const = 0;

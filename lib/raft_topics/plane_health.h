@@ -1,39 +1,41 @@
 // File: raft_topics/plane_health.h
 //
-// Turns the survey of an instance's host into problems of its node. It leaves out what the metadata show better, such
-// as a missing leader, and names partitions and commands where the host names groups and calls.
+// The part that an instance's Raft topics have in the health of its node.
 //
-// Thread-safe. All but Problems wait for each group's strand.
+// Thread-safe. The calls wait for each group's strand.
 #ifndef QUORATE_RAFT_TOPICS_PLANE_HEALTH_H_
 #define QUORATE_RAFT_TOPICS_PLANE_HEALTH_H_
 
-#include <optional>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "base/mutex.h"
+#include "base/roll.h"
+#include "multiraft/groups_owner.h"
 #include "quorate/health.h"
+#include "quorate/metadata.h"
 #include "quorate/metrics.h"
 
 namespace quorate::raft_topics {
 
 class Plane;
+struct KnownTopic;
+
+// It includes those that are being added, because a recovery or a growth lists the missing ones so.
+size_t VotersWantedBy(const PartitionInfo& partition);
+// What the metadata want of a group of `topic`.
+multiraft::GroupPurpose PurposeOf(const MetadataImage& image, const KnownTopic& topic, const ClusterId& group);
 
 class PlaneHealth {
  public:
   // `plane` may be null, and outlives this object.
   explicit PlaneHealth(const Plane* plane) : plane_(plane) {}
 
-  void Survey();
-  [[nodiscard]] std::vector<HealthProblem> Problems() const;  // the plane's, and those of the last survey
-  // OK if at least half of the replicas serve; strays don't count. Nullopt if there is none.
-  [[nodiscard]] std::optional<absl::Status> Serves() const;
+  [[nodiscard]] std::vector<HealthProblem> Problems() const;  // the plane's and its host's
+  [[nodiscard]] RollResult CallRoll() const;                  // null without a host
+  [[nodiscard]] bool has_replicas() const;
   void AddMetrics(Metrics* metrics) const;
 
  private:
   const Plane* const plane_;
-  mutable Mutex mutex_;
-  std::vector<HealthProblem> surveyed_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::raft_topics

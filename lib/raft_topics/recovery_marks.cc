@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "base/little_endian.h"
+#include "base/problem_kinds.h"
 #include "metadata/hosting.h"
 #include "metadata/raft_groups.h"
 #include "storage/directory_marks.h"
@@ -239,7 +240,7 @@ void RecoveryMarks::Report(const KnownTopic& topic, const ClusterId& group, cons
                 "Start that instance, on an empty directory if its disk is lost. To give up what only it has, run "
                 "quorate cluster ",
                 is_registered ? absl::StrCat("unregister --id ", node) : "confirm-recovery");
-  problem_ = HealthProblem{"raft_recovery_waits", message, remedy, HealthSeverity::kError, Blocks::kNextStop};
+  problem_ = MakeProblem("raft_recovery_waits", message, remedy);
 }
 
 }  // namespace quorate::raft_topics

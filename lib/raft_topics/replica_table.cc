@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "base/retry.h"
 #include "metadata/raft_groups.h"
 #include "quorate/log_repair.h"
@@ -30,14 +31,6 @@ std::string NameOf(const ReplicaInfo& info) {
 bool IsOfHiddenTopic(const Known& known, const ClusterId& group) {
   const KnownTopic* const topic = known.TopicOf(group);
   return topic != nullptr && topic->state == KnownTopic::State::kHidden;
-}
-
-// A replica that halts at a leader from older copies (M-47) is the good one.
-std::string RemedyOfFailure(const absl::Status& failure) {
-  return absl::StrContains(failure.message(), "older copies")
-             ? "Keep this replica, which has writes that its leader lacks. See \"Older copies\" in "
-               "docs/manual/sharded-operations.md"
-             : "Remove the cause, and the replica opens again. Or move the partition to another instance";
 }
 
 std::string ParentOf(const std::string& path) { return path.substr(0, path.rfind('/')); }
@@ -79,9 +72,9 @@ std::vector<HealthProblem> ReplicaTable::Problems() const {
   return problems_;
 }
 
-size_t ReplicaTable::unopened() const {
+bool ReplicaTable::IsShelved(const ClusterId& group) const {
   const MutexLock lock(mutex_);
-  return unopened_;
+  return shelved_.contains(group);
 }
 
 bool ReplicaTable::Stores(const KnownTopic& topic) {
@@ -199,35 +192,35 @@ void ReplicaTable::RenewProblems() {
     ++kinds.try_emplace(problem.kind, problem, 0).first->second.second;
   };
   const Instant now = context_.clock->Now();
-  size_t unopened = 0;
+  std::set<ClusterId> shelved;
   if (marks_.problem().has_value()) add(*marks_.problem());
   for (const auto& [group, slot] : slots_) {
-    if (slot.fate == Fate::kOpen && !slot.is_open) ++unopened;
+    if (slot.fate != Fate::kOpen) shelved.insert(group);
     const auto about = [&info = slot.info](absl::string_view what) {
       return absl::StrCat("the replica of ", NameOf(info), what);
     };
     if (slot.is_busy && now - slot.changed_at >= kJobPatience) {
-      add({"raft_replica_hangs", about(" has been opening or closing for over a minute"),
-           "Look for a factory or a state machine that hangs, and restart the instance", HealthSeverity::kError,
-           Blocks::kNextStop});
+      add(MakeProblem("raft_replica_hangs", about(" has been opening or closing for over a minute")));
     } else if (slot.fate == Fate::kStray && IsOfHiddenTopic(context_.known, group)) {
-      add({"raft_topic_hidden",
-           about(" is closed and kept: recovered metadata lack its topic, whose name is taken or isn't declared here"),
-           absl::StrCat("To bring it back, declare it, and back up and delete the topic that has its name. If this "
-                        "replica is the outdated one, create the file ",
-                        storage::JoinPath(context_.path, kConsentName)),
-           HealthSeverity::kError});
+      add(MakeProblem(
+          "raft_topic_hidden",
+          about(" is closed and kept: recovered metadata lack its topic, whose name is taken or isn't declared here"),
+          absl::StrCat("To bring it back, declare it, and back up and delete the topic that has its name. If this "
+                       "replica is the outdated one, create the file ",
+                       storage::JoinPath(context_.path, kConsentName))));
     } else if (slot.fate == Fate::kStray) {
-      add({"raft_replica_stray", about(" is closed and kept, because the metadata have no place for it"),
-           absl::StrCat("If its data aren't needed, create the file ", storage::JoinPath(context_.path, kConsentName)),
-           HealthSeverity::kWarning});
+      add(MakeProblem(
+          "raft_replica_stray", about(" is closed and kept, because the metadata have no place for it"),
+          absl::StrCat("If its data aren't needed, create the file ", storage::JoinPath(context_.path, kConsentName))));
     } else if (!slot.failure.ok() && slot.fate != Fate::kWait) {
-      add({"raft_replica_failed", about(absl::StrCat(" has failed: ", slot.failure.message())),
-           RemedyOfFailure(slot.failure), HealthSeverity::kError, Blocks::kNextStop});
+      // A replica that halts at a leader from older copies (M-47) is the good one.
+      const bool is_ahead = absl::StrContains(slot.failure.message(), "older copies");
+      add(MakeProblem(is_ahead ? "raft_replica_failed/ahead" : "raft_replica_failed",
+                      about(absl::StrCat(" has failed: ", slot.failure.message()))));
     }
   }
   const MutexLock lock(mutex_);
-  unopened_ = unopened;
+  shelved_ = std::move(shelved);
   problems_.clear();
   for (auto& [kind, found] : kinds) {
     if (found.second > 1) absl::StrAppend(&found.first.message, " (and ", found.second - 1, " more)");

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,7 +34,8 @@ class ReplicaTable {
   [[nodiscard]] ReplicaPtr Find(const PartitionId& id) const;
   [[nodiscard]] std::vector<ReplicaPtr> All() const;
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
-  [[nodiscard]] size_t unopened() const;
+  // Whether the replica is meant to be closed. It lags by half a second.
+  [[nodiscard]] bool IsShelved(const ClusterId& group) const;
 
   void OnEvent(const GroupEvent& event, const DirectoryId& life);  // `life` is the replica's directory id
   // The metadata have changed.
@@ -104,7 +106,7 @@ class ReplicaTable {
   mutable CondVar idle_;
   std::map<PartitionId, ReplicaPtr> open_ QUORATE_GUARDED_BY(mutex_);
   std::vector<HealthProblem> problems_ QUORATE_GUARDED_BY(mutex_);
-  size_t unopened_ QUORATE_GUARDED_BY(mutex_) = 0;
+  std::set<ClusterId> shelved_ QUORATE_GUARDED_BY(mutex_);
   size_t jobs_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool is_closing_ QUORATE_GUARDED_BY(mutex_) = false;
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "base/threads.h"
 #include "net/member_check.h"
 #include "net/tls_context.h"
@@ -19,7 +20,6 @@ namespace {
 constexpr absl::Duration kCertificateCheckInterval = absl::Seconds(5);
 constexpr char kCertificateRefused[] = "certificate_refused";
 constexpr char kCertificateExpiring[] = "certificate_expiring";
-constexpr char kCertificateRemedy[] = "Replace the files; the member loads them within seconds, or says why it can't";
 
 // Empty for an observer or a sole voter, which no other voter dials.
 std::string DialledHost(const QuorumNode& node, const QuorumOptions& options) {
@@ -66,32 +66,31 @@ class CertificateWatch final : public MemberService {
     was_accepted_ = was_accepted_ || verdict.accepted.ok();
     // Certificates often expire on all members at once, and the open connections go on working. So only a member that
     // has started with a bad one isn't ready.
-    HealthProblem problem{kCertificateRefused, std::string(verdict.accepted.message()), kCertificateRemedy,
-                          HealthSeverity::kError, was_accepted_ ? Blocks::kNextStop : Blocks::kReadiness};
-    if (verdict.accepted.ok() && authorize_ != nullptr &&
-        !authorize_({MemberAccess::Operation::kJoin, verdict.principal})) {
-      problem.message = absl::StrCat("this member's certificate gives it the principal '", verdict.principal,
-                                     "', which peers with the same authorize don't let join");
-      problem.remedy = "Replace the certificate, or allow kJoin to that principal on every member";
-    } else if (verdict.accepted.ok()) {
-      if (verdict.is_trusted) return owner_.ClearHealthProblem(kCertificateRefused);
-      problem.message =
-          "this member's trust store lacks the authority of its own certificate, so peers with the same "
-          "trust store refuse it";
-      problem.remedy = "Add that authority to the trust store of every member";
+    const auto raise = [this](std::string cause, absl::string_view remedy = {}) {
+      owner_.RaiseHealthProblem(MakeProblem(was_accepted_ ? kCertificateRefused : "certificate_refused/since_start",
+                                            std::move(cause), remedy));
+    };
+    if (!verdict.accepted.ok()) return raise(std::string(verdict.accepted.message()));
+    if (authorize_ != nullptr && !authorize_({MemberAccess::Operation::kJoin, verdict.principal})) {
+      return raise(absl::StrCat("this member's certificate gives it the principal '", verdict.principal,
+                                "', which peers with the same authorize don't let join"),
+                   "Replace the certificate, or allow kJoin to that principal on every member");
     }
-    owner_.RaiseHealthProblem(problem);
+    if (verdict.is_trusted) return owner_.ClearHealthProblem(kCertificateRefused);
+    raise(
+        "this member's trust store lacks the authority of its own certificate, so peers with the same trust store "
+        "refuse it",
+        "Add that authority to the trust store of every member");
   }
 
   void CheckExpiry() {
     const absl::Time now = SystemClock()->WallNow();
     for (const net::TlsContext::Expiry& expiry : tls_->Expiries()) {
       if (!net::ExpiresSoon(expiry.not_before, expiry.not_after, now)) continue;
-      return owner_.RaiseHealthProblem(
-          {kCertificateExpiring,
-           absl::StrCat(expiry.is_trust_store ? "the CA certificate" : "the certificate", " is valid only until ",
-                        absl::FormatTime("%Y-%m-%d %H:%M UTC", expiry.not_after, absl::UTCTimeZone())),
-           kCertificateRemedy, expiry.not_after <= now ? HealthSeverity::kError : HealthSeverity::kWarning});
+      return owner_.RaiseHealthProblem(MakeProblem(
+          expiry.not_after <= now ? "certificate_expiring/invalid" : kCertificateExpiring,
+          absl::StrCat(expiry.is_trust_store ? "the CA certificate" : "the certificate", " is valid only until ",
+                       absl::FormatTime("%Y-%m-%d %H:%M UTC", expiry.not_after, absl::UTCTimeZone()))));
     }
     owner_.ClearHealthProblem(kCertificateExpiring);
   }

@@ -235,6 +235,10 @@ absl::Status QuorumMember::WaitUntilReady(absl::Duration timeout) {
   }
 }
 
+absl::Status QuorumMember::WaitUntilInSync(absl::Duration timeout) { return node()->WaitUntilInSync(timeout); }
+
+std::vector<HealthProblem> QuorumMember::Problems() { return node()->Describe().problems; }
+
 absl::StatusOr<std::unique_ptr<QuorumMember>> service::OpenMember(QuorumMemberOptions options,
                                                                   const MemberNetwork& network) {
   auto member = std::make_unique<QuorumMemberImpl>();

@@ -7,7 +7,7 @@
 
 #include "absl/time/clock.h"
 #include "base/mutex.h"
-#include "base/problem_list.h"
+#include "base/probes.h"
 #include "quorate/quorum_member.h"
 
 namespace quorate {
@@ -58,11 +58,6 @@ class StopSignalCatcher {
   sigset_t mask_ = {};
 };
 
-bool HasEnded(const QuorumDescription& member) {
-  return !member.fault.ok() || std::any_of(member.problems.begin(), member.problems.end(),
-                                           [](const HealthProblem& each) { return each.kind == kStoppingProblem; });
-}
-
 }  // namespace
 
 void service::AwaitStopSignal(absl::FunctionRef<bool()> has_ended) {
@@ -72,7 +67,7 @@ void service::AwaitStopSignal(absl::FunctionRef<bool()> has_ended) {
 }
 
 absl::Status QuorumMember::RunUntilSignalled(absl::Duration shutdown_deadline) {
-  service::AwaitStopSignal([this] { return HasEnded(node()->Describe()); });
+  service::AwaitStopSignal([this] { return HasEnded(Problems()); });
   absl::Status fault = node()->Describe().fault;
   Shutdown(shutdown_deadline).IgnoreError();  // the last member has nobody to hand over to
   return fault;

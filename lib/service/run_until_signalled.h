@@ -1,6 +1,6 @@
 // File: service/run_until_signalled.h
 //
-// The wait in RunUntilSignalled of a QuorumMember and of a ClusterMember.
+// The wait in RunUntilSignalled of a QuorumMember, a QuorumHost and a ClusterMember.
 //
 // Thread-safe.
 #ifndef QUORATE_SERVICE_RUN_UNTIL_SIGNALLED_H_

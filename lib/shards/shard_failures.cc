@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "base/retry.h"
 #include "base/utf8.h"
 
@@ -43,11 +44,8 @@ void ShardFailures::OnFailed(const PartitionId& id, const std::string& topic, in
   Failure& failure = failures_[id];
   failure.term = term;
   cause = cause.substr(0, kFailureCauseMax);
-  problems_->Raise({.kind = kShardFailed,
-                    .message = absl::StrCat(topic, "-", id.partition, " has failed on node ",
-                                            context_->options.self.value(), ": ", ReadableText(cause)),
-                    .remedy = "Remove the cause in the application; the partition is tried again by itself",
-                    .severity = HealthSeverity::kWarning},
+  problems_->Raise(MakeProblem(kShardFailed, absl::StrCat(topic, "-", id.partition, " has failed on node ",
+                                                          context_->options.self.value(), ": ", ReadableText(cause))),
                    FailureSubject(id));
   const Instant now = context_->clock->Now();
   if (now < failure.retry_at) return;  // no shard has begun since, so this is the same failure

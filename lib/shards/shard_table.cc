@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "controller/configs.h"
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
@@ -15,7 +16,6 @@ namespace {
 constexpr int kTouchedPerSlice = 500;
 constexpr size_t kListedProblemsMax = 10;
 constexpr char kPlaneStuck[] = "data_plane_stuck";
-constexpr char kHangRemedy[] = "Restart the application, or raise data_plane_stall";
 // A stop gives each call this long, whatever its deadline.
 constexpr absl::Duration kLastCallMax = absl::Seconds(1);
 constexpr absl::Duration kHandOverPoll = absl::Milliseconds(2);
@@ -309,9 +309,8 @@ bool ShardTable::IsStuck() {
     const std::string cause =
         absl::StrCat(call.what, " hasn't returned within ", absl::FormatDuration(parts_.stall_max + call.extra_time));
     if (is_stuck) {
-      problems_.Raise({.kind = kPlaneStuck,
-                       .message = absl::StrCat("node ", parts_.options.self.value(), " is fenced because ", cause),
-                       .remedy = kHangRemedy});
+      problems_.Raise(
+          MakeProblem(kPlaneStuck, absl::StrCat("node ", parts_.options.self.value(), " is fenced because ", cause)));
     } else {
       Post([id = call.id, cause](ShardTable& self) { self.FailPartition(id, absl::DeadlineExceededError(cause)); });
     }
@@ -339,8 +338,7 @@ std::string ShardTable::DescribeHang() const {
 
 std::vector<HealthProblem> ShardTable::Problems() const {
   std::vector<HealthProblem> observed;
-  if (std::string hang = DescribeHang(); !hang.empty())
-    observed.push_back({kPlaneHangs, std::move(hang), kHangRemedy, HealthSeverity::kWarning});
+  if (std::string hang = DescribeHang(); !hang.empty()) observed.push_back(MakeProblem(kPlaneHangs, std::move(hang)));
   std::vector<HealthProblem> problems = problems_.List(std::move(observed));
   problems.resize(std::min(problems.size(), kListedProblemsMax));
   return problems;

@@ -15,6 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
+#include "base/problem_kinds.h"
 #include "quorate/environment.h"
 #include "quorate/health.h"
 #include "quorate/metadata.h"
@@ -44,12 +45,9 @@ class ShardWaits {
       if (++count == 1) example = absl::StrCat(wait.topic, "-", id.partition);
     }
     if (count == 0) return {};
-    return {{.kind = "partitions_waiting",
-             .message = absl::StrCat("a former owner hasn't released its lease, so no instance serves ", example,
-                                     count > 1 ? absl::StrCat(" (and ", count - 1, " more)") : ""),
-             .remedy = "Wait until the lease (quorate.lease.ms) has run out, and check the former owner's OnHandOver "
-                       "and OnLost",
-             .severity = HealthSeverity::kError}};
+    return {MakeProblem("partitions_waiting/lease",
+                        absl::StrCat("a former owner hasn't released its lease, so no instance serves ", example,
+                                     count > 1 ? absl::StrCat(" (and ", count - 1, " more)") : ""))};
   }
 
  private:

@@ -1,7 +1,7 @@
 add_library(quorate_cluster_simulator STATIC
   admin.cc application.cc cluster.cc consumer.cc copies.cc directory_moves.cc disasters.cc disk.cc events.cc fencing.cc
   far_cluster.cc flawed_application.cc fleet.cc fleet_checks.cc group_member.cc hanging_calls.cc health.cc instance.cc
-  key_ledger.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc plan.cc producer.cc
+  key_ledger.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc operator.cc plan.cc producer.cc
   repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
   store.cc store_events.cc store_instance.cc store_ledger.cc store_load.cc store_recoveries.cc
   transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc workload.cc)
@@ -40,6 +40,8 @@ cluster_simulator_test(_workers_determinism 1,2 3..10 --workers --twice)
 cluster_simulator_test(_recoveries 1..6 7..30 --recoveries)
 cluster_simulator_test(_raft 2..9 10..40,143,362,527,576 --raft)
 cluster_simulator_test(_raft_determinism 1 2..4 --raft --twice)
+cluster_simulator_test(_operator 2..5 6..30 --operator)
+cluster_simulator_test(_operator_determinism 1 "" --operator --twice)
 
 if(NOT QUORATE_SANITIZE)
   # quorate-cluster-mutants links object files that contain deliberate bugs. These files come before the node's

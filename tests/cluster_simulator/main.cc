@@ -28,6 +28,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
   --workers           instead: ClusterMembers with flawed applications; odd seeds have Kafka's clients too
   --recoveries        instead: the cluster of --raft is recovered from intact, older and empty disks
   --raft              instead: ClusterMembers with a topic of Raft groups
+  --operator          the same, with an operator who does only what the probes allow
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
   --with KIND,...     run only the seeds that have one of these events
@@ -51,6 +52,7 @@ struct Arguments {
   bool far = false;
   bool workers = false;
   bool raft = false;
+  bool has_operator = false;
   bool shrink = false;
   bool twice = false;
   bool counts = false;
@@ -77,6 +79,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--far", &arguments.far},
                                                  {"--workers", &arguments.workers},
                                                  {"--raft", &arguments.raft},
+                                                 {"--operator", &arguments.has_operator},
                                                  {"--shrink", &arguments.shrink},
                                                  {"--twice", &arguments.twice},
                                                  {"--counts", &arguments.counts}};
@@ -102,6 +105,7 @@ Plan PlanOf(uint64_t seed, const Arguments& arguments) {
   if (arguments.recoveries) return DrawRecoveriesPlan(seed);
   if (arguments.far) return DrawFarPlan(seed);
   if (arguments.workers) return DrawWorkersPlan(seed);
+  if (arguments.has_operator) return DrawOperatorPlan(seed);
   if (arguments.raft) return DrawRaftPlan(seed);
   Plan plan = DrawPlan(seed);
   if (arguments.shards || arguments.shards_only) AddShards(&plan);

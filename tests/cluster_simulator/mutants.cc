@@ -218,6 +218,14 @@ std::vector<Mutant> AllMutants() {
       {"X-03", "a node deletes a replica as soon as the assignment drops it", {"keeps-replicas"}, group_moves},
       {"X-04", "a topic that the metadata lack counts as deleted", {"keeps-replicas"}, grouped({{kRecoverFromBehind}})},
       {"X-05", "a move removes a voter before it adds one", {"keeps-voters"}, group_moves},
+      {"X-50",
+       "an instance on a new disk is ready before its replicas are back",
+       {"ready-has-copies"},
+       {.suits = IsReplicated, .events = {{kBlankVolume}}, .has_operator = true}},
+      {"X-51",
+       "a missing voter counts while the metadata list it as being added",
+       {"in-sync-has-copies"},
+       {.suits = IsReplicated, .events = {{kReassign}}, .has_operator = true}},
       {"X-70", "a recovery skips the partitions", {"linearizable"}, grouped({{kRestoreBackups}})},
   };
   return mutants;
@@ -226,6 +234,7 @@ std::vector<Mutant> AllMutants() {
 std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
   Plan plan = focus.far ? DrawFarPlan(seed) : DrawBasicPlan(seed);
   if (focus.raft) plan = DrawRaftPlan(seed);
+  if (focus.has_operator) plan = DrawOperatorPlan(seed);
   if (!focus.suits(plan)) return std::nullopt;
   const std::vector<Event> drawn = std::exchange(plan.events, {});
   for (const Focus::Step& step : focus.events) {

@@ -26,8 +26,9 @@ struct Focus {
   bool shards = false;
   bool shares = false;
   bool moves = false;
-  bool far = false;   // the plans of --far, even without --focused
-  bool raft = false;  // the plans of --raft
+  bool far = false;           // the plans of --far, even without --focused
+  bool raft = false;          // the plans of --raft
+  bool has_operator = false;  // the plans of --operator
 };
 
 struct Mutant {

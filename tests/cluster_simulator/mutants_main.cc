@@ -78,6 +78,7 @@ bool Find(const Mutant& mutant, const Search& search) {
   for (uint64_t seed = search.first; runs < search.limit && finds < search.finds && seed <= last; ++seed) {
     auto draw = mutant.focus.raft ? DrawRaftPlan : DrawPlan;
     if (mutant.focus.raft && mutant.focus.events.back().kind == EventKind::kRestoreBackups) draw = DrawRecoveriesPlan;
+    if (mutant.focus.has_operator) draw = DrawOperatorPlan;
     const std::optional<Plan> plan =
         search.focused || mutant.focus.far ? DrawFocusedPlan(seed, mutant.focus) : draw(seed);
     if (!plan.has_value()) continue;

@@ -265,6 +265,20 @@ Plan DrawRaftPlan(uint64_t seed) {
   return plan;
 }
 
+Plan DrawOperatorPlan(uint64_t seed) {
+  using enum EventKind;
+  Xoshiro random(seed * 0x9e3779b97f4a7c15 + 50);
+  Plan plan = DrawRaftPlan(seed);
+  plan.has_operator = true;
+  plan.options.replace_absent_replicas_after = PickMillis(random, {2000, 600'000, 600'000});
+  plan.events.resize(2 + random.Below(2));
+  for (Event& event : plan.events) {
+    const EventKind outage = Pick(random, {kCrash, kPause, kIsolate, kSlowDisk});
+    event.kind = Pick(random, {kGracefulStop, kBlankVolume, kReplaceDirectory, kReassign, outage});
+  }
+  return plan;
+}
+
 void AddShards(Plan* plan) {
   using enum EventKind;
   Xoshiro random(plan->seed * 0x9e3779b97f4a7c15 + 6);

@@ -157,11 +157,12 @@ struct Plan {
   // minimum.
   bool calms_down = false;
   bool transactions = false;
-  bool shards = false;   // the brokers host an application's topics too, and their clocks drift
-  bool shares = false;   // a share group reads the ordinary topics
-  bool moves = false;    // replicas move between their brokers' directories
-  bool workers = false;  // a Fleet carries out the events
-  bool raft = false;     // RunStore does
+  bool shards = false;        // the brokers host an application's topics too, and their clocks drift
+  bool shares = false;        // a share group reads the ordinary topics
+  bool moves = false;         // replicas move between their brokers' directories
+  bool workers = false;       // a Fleet carries out the events
+  bool raft = false;          // RunStore does
+  bool has_operator = false;  // RunOperator does instead
   bool has_kafka_clients = true;
   bool ends_after_recovery = false;
   bool hits_metadata = false;  // the plan may have events that hit the metadata log
@@ -188,6 +189,8 @@ Plan DrawFarPlan(uint64_t seed);
 Plan DrawWorkersPlan(uint64_t seed);
 // Sets `raft`.
 Plan DrawRaftPlan(uint64_t seed);
+// Also sets `has_operator`. Each event is one of the operator's tasks, or an outage.
+Plan DrawOperatorPlan(uint64_t seed);
 // Sets `shards`, and inserts the events.
 void AddShards(Plan* plan);
 // Sets `shares`, and draws the settings of share groups.

@@ -14,6 +14,7 @@
 #include "cluster_simulator/fencing.h"
 #include "cluster_simulator/fleet_checks.h"
 #include "cluster_simulator/health.h"
+#include "cluster_simulator/operator.h"
 #include "cluster_simulator/repairs.h"
 #include "cluster_simulator/shard_topics.h"
 #include "cluster_simulator/store_events.h"
@@ -570,7 +571,11 @@ Verdict Simulate(const Plan& plan, const RunOptions& options) {
   if (!plan.distance.has_value() && !plan.raft) return Simulation(plan, options).Run();
   Cluster cluster(plan, options);
   current_report = &cluster.report();
-  plan.raft ? RunStore(cluster) : RunFarCluster(cluster);
+  if (plan.has_operator) {
+    RunOperator(cluster);
+  } else {
+    plan.raft ? RunStore(cluster) : RunFarCluster(cluster);
+  }
   current_report = nullptr;
   return cluster.report().verdict();
 }

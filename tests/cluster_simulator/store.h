@@ -31,6 +31,8 @@ class Store {
   // Each of these two heals first. The second passes over the partitions that need the operator.
   void AwaitControllers();
   void AwaitAssignments();
+  // Makes one call, which the ledger checks. `done` hears whether it has succeeded.
+  void Call(StoreInstance& instance, const std::string& key, bool writes, absl::AnyInvocable<void(bool) &&> done);
   // Writes to the partition through `instance`, and then reads it, each until it succeeds.
   void RequireService(const std::string& property, const PartitionId& id, StoreInstance& instance);
   // Whether lost disks have left the partition without a majority. All instances must be running.
@@ -51,7 +53,6 @@ class Store {
 
  private:
   void Tick();
-  void Call(StoreInstance& instance, const std::string& key, bool writes, absl::AnyInvocable<void(bool) &&> done);
   std::string Deviation(const PartitionId& id);
 
   Cluster* const cluster_;

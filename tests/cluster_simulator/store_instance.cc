@@ -53,6 +53,8 @@ void StoreInstance::SlowApply(absl::Duration lag) {
 }
 
 std::unique_ptr<Executor> StoreInstance::MakeSerial(absl::string_view name) {
+  if (opens_large_ && (name == "quorate-apply" || name == "quorate-snapshot"))
+    return std::make_unique<Lane>(&cluster_->scheduler(), &large_gate_);
   if (name == "quorate-apply") return apply_.Wrap(std::make_unique<Lane>(&cluster_->scheduler(), &apply_gate_));
   return std::make_unique<Lane>(&cluster_->scheduler(), name == "quorate-log" ? &disk_gate_ : &gate_);
 }
@@ -74,6 +76,10 @@ ClusterMemberOptions StoreInstance::MakeOptions() {
   options.id = NodeId(host_);
   options.storage.path = kMetadataPath;
   options.topics = {topic_};
+  options.topics[0].state_machines = [this](const ReplicaInfo& replica) {
+    opens_large_ = cluster_->plan().has_operator && replica.id.partition == 0;
+    return topic_.state_machines(replica);
+  };
   options.address = BrokerEndpointOf(host_);
   options.on_fault = [this](const absl::Status& cause) { Check("keeps-running", cause); };
   options.configure = [&plan](NodeOptions& node) {
@@ -127,7 +133,7 @@ void StoreInstance::End(HostState state) {
   member_.reset();
   using enum testing::Survival;
   disk_.Thaw(state == HostState::kPoweredOff ? Pick(random_, {kNone, kRandom}) : kAll);
-  is_dying_ = has_left_ = gate_.closed = false;
+  is_dying_ = has_left_ = opens_large_ = gate_.closed = false;
 }
 
 raft_topics::Plane* StoreInstance::plane() const { return member_ == nullptr ? nullptr : node::RaftPlaneOf(*member_); }

@@ -29,6 +29,9 @@ class StoreInstance final : private ExecutorFactory {
   void SlowApply(absl::Duration lag);
   void LeaveFree(std::optional<uint64_t> bytes) { disk_.LeaveFree(bytes); }
   testing::TimedApply& apply() { return apply_; }
+  void HangDisk(bool hangs) { disk_gate_.closed = hangs; }
+  // Keeps the replica of partition 0 from fetching, loading and applying its state, as a large one does for long.
+  void HoldLargeReplica(bool holds) { large_gate_.closed = holds; }
   // The process must not be running for these three.
   void LoseGroups() { disk_.RemoveTree(groups_path_); }
   void LoseVolume();
@@ -70,6 +73,8 @@ class StoreInstance final : private ExecutorFactory {
   Gate apply_gate_{.outer = &gate_};
   testing::TimedApply apply_{
       [this](absl::Duration delay, Task task) { cluster_->scheduler().After(delay, std::move(task)); }};
+  Gate large_gate_{.outer = &gate_};
+  bool opens_large_ = false;  // a replica makes its threads right after its state machine
   std::string groups_path_;
   DirectoryId groups_disk_;
   bool is_gone_ = false;

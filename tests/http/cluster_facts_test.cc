@@ -54,6 +54,16 @@ TEST_CASE("A Raft topic is judged by its voters, and a replaced instance is no p
   CHECK(absl::StrContains(FindProblems(facts)[0].remedy, "quorate partitions recover --topic carts,"));
 }
 
+TEST_CASE("The voters that a recovered partition lacks are missing, but those of a move aren't", "[http]") {
+  PartitionInfo recovered = PartitionOn({1, 2, 3}, {3});
+  recovered.adding_replicas = {NodeId(1), NodeId(2)};
+  CHECK(HealthOf(recovered, kMajorityOfVoters) == PartitionHealth::kUnderReplicated);
+  PartitionInfo moving = PartitionOn({1, 2, 3, 4}, {1, 2, 3});
+  moving.adding_replicas = {NodeId(4)};
+  moving.removing_replicas = {NodeId(1)};
+  CHECK(HealthOf(moving, kMajorityOfVoters) == PartitionHealth::kOk);
+}
+
 TEST_CASE("Partitions with the same problem are reported together, and the gravest problem comes first", "[http]") {
   ClusterFacts facts;
   facts.brokers = {{NodeId(1)}, {NodeId(2)}, {NodeId(3)}};

@@ -414,6 +414,29 @@ TEST_CASE("A host reports the groups that lack a voter, and stays ready while mo
   CHECK(Soon([&] { return hosts.host(3).Groups().size() == 3 && all_in_sync(); }));
 }
 
+TEST_CASE("Any host is the gate for the next stop, and a new disk is ready once it is refilled",
+          "[multiraft][health]") {
+  constexpr absl::Duration kPatience = absl::Seconds(60);
+  Hosts hosts(3);
+  hosts.Start(4);  // it has no group
+  for (int group = 0; group < 3; ++group) hosts.Write(group, "a");
+  REQUIRE(hosts.host(4).WaitUntilInSync(kPatience).ok());
+  hosts.running.erase(3);
+  CHECK_FALSE(hosts.host(4).WaitUntilInSync(absl::ZeroDuration()).ok());
+  std::filesystem::remove_all(hosts.PathOf(3));
+  hosts.Start(3);
+  REQUIRE(hosts.host(3).WaitUntilReady(kPatience).ok());
+  for (int group = 0; group < 3; ++group) CHECK(hosts.Has(3, group, "a"));
+  REQUIRE(hosts.host(4).WaitUntilInSync(kPatience).ok());
+
+  hosts.host(2).RaiseHealthProblem({.kind = "own", .message = "the cache is cold", .blocks = Blocks::kNextStop});
+  CHECK(Soon(
+      [&] { return hosts.host(4).WaitUntilInSync(absl::ZeroDuration()).message() == "on node 2, the cache is cold"; }));
+  REQUIRE(hosts.host(4).Shutdown(absl::ZeroDuration()).ok());
+  CHECK(ReasonOf(hosts.host(4).WaitUntilInSync(kPatience)) == Reason::kShuttingDown);
+  CHECK(hosts.host(4).RunUntilSignalled().ok());
+}
+
 TEST_CASE("A group that has lost its majority is recovered on one host, and grows again", "[multiraft]") {
   Hosts hosts(2);
   for (int group = 0; group < 2; ++group) hosts.Write(group, "a");

@@ -78,11 +78,13 @@ class Instances(Nodes):
     def votes_somewhere(self, node: int) -> bool:
         return any(node in replica["voters"] for each in self.partitions() for replica in each["replicas"])
 
-    def wait_until_healthy(self) -> None:
+    def wait_until_healthy(self, copies: int = 3) -> None:
+        """With fewer `copies` than the three that the instances declare, exactly that must be reported."""
+        expected = {"too_few_replicas"} if copies < 3 else set()
         try:
             wait_until("all instances are ready",
                        lambda: all(self.get(node, "/health/ready")[0] == 200 for node in self.processes))
-            wait_until("the cluster is healthy", lambda: not self.problems())
+            wait_until("the cluster is healthy", lambda: set(self.problems()) == expected)
         except SystemExit:
             print({node: self.get(node, "/health/ready") for node in self.processes}, self.attempt("health").stdout,
                   self.attempt("topics", "--describe").stdout, self.attempt("partitions", "describe", *TOPIC).stdout)

@@ -55,7 +55,7 @@ def stopped_node(nodes: Containers) -> None:
         await_response(nodes, node, "/health/in-sync", 200)
     nodes.stop(3)
     for node in (1, 2):
-        await_response(nodes, node, "/health/in-sync", 503, "no spare voter without node 3")
+        await_response(nodes, node, "/health/in-sync", 503, "voter 3")
         await_response(nodes, node, OWN, 200)
         nodes.await_ready(node)
     nodes.start(3)

@@ -24,7 +24,7 @@ def move_first_partition(instances: Instances, *nodes: int) -> None:
     instances.tool("reassign-partitions", "--execute", "--additional", "--reassignment-json-file", plan)
     wait_until("the partitions have moved", lambda: [set(nodes), set(IDS)] == [
         {replica["instance"] for replica in each["replicas"]} for each in instances.partitions()])
-    instances.wait_until_healthy()
+    instances.wait_until_healthy(copies=len(nodes))
 
 
 def await_state(instances: Instances, state: str) -> None:
@@ -112,7 +112,7 @@ def lost_replicas(instances: Instances, client: Client) -> None:
     instances.expect(0, "is complete", "partitions", "backup", *TOPIC, "--to", instances.folder / "mixed", "--lost", 0,
                      "--lost-from", instances.folder / "monday")
     instances.expect(0, "empty", "partitions", "recover", *TOPIC, "--execute", "--partition", 0, "--force")
-    instances.wait_until_healthy()
+    instances.wait_until_healthy(copies=1)
     replace_topic(instances, "mixed")
     client.check()
 

@@ -457,6 +457,35 @@ def dedicated_controller(nodes: Single) -> None:
     nodes.await_health()
 
 
+def sick_controller(nodes: Single) -> None:
+    """The problems of a dedicated controller's quorum reach the health check at a broker."""
+    hang, ahead, library = nodes.folder / "hang", nodes.folder / "ahead", nodes.folder / "sync.so"
+    nodes.run(os.environ.get("CXX", "c++"), "-shared", "-fPIC", "-o", library,
+              Path(__file__).with_name("sync_hangs.cc"))
+    nodes.wrapper = [*a_day_ahead(nodes, ahead), f"SYNC_HANGS_WHILE={hang}"]
+    nodes.wrapper[1] += f":{library}"
+    common = dict(nodes.settings[1])
+    nodes.settings[1] |= {"process.roles": "controller",
+                          "listeners": f"CONTROLLER://127.0.0.1:{nodes.controller_ports[1]}"}
+    nodes.format(1)
+    nodes.start(1)
+    nodes.wrapper, nodes.settings[1] = [], common
+    nodes.add_broker(4)
+    nodes.servers = f"127.0.0.1:{nodes.broker_ports[4]}"
+    nodes.await_health()
+    hang.touch()
+    nodes.await_problem("slow_disk", "on node 1", "Check the disk")
+    nodes.await_probes(200, 200, 503)
+    hang.unlink()
+    nodes.await_probes(200, 200, 200)
+    ahead.touch()
+    nodes.await_problem("clock_wrong", "on node 4, the clock is 86400 s behind", "Synchronize")
+    nodes.kill(1)
+    command = [nodes.program, "health", "--bootstrap-server", nodes.servers]
+    found = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False).stdout
+    require("reaches 0 of 1 voters" in found and "on node 1, the controller doesn't answer" in found, found)
+
+
 def controller_rights(nodes: Single) -> None:
     """A dedicated controller tells its problems only to callers that have CLUSTER_ACTION."""
     port = nodes.controller_ports[1]
@@ -492,4 +521,4 @@ if __name__ == "__main__":
     run_cases(sys.argv[1], [limits, group_sizes, large_groups, idle_ids, unused_offsets, connections, auto_creation,
                             missing_listener, node_login, issuer, own_token, clients_ahead, certificates,
                             unusable_directory, lost_directory, metadata_gone, failed_move, wrong_clock,
-                            dedicated_controller, controller_rights, rpc_connections], sys.argv[2:])
+                            dedicated_controller, sick_controller, controller_rights, rpc_connections], sys.argv[2:])

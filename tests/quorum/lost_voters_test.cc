@@ -98,10 +98,12 @@ TEST_CASE("After one survivor forms a new quorum, the other nodes stay fenced un
   REQUIRE(cluster.Start(1).ok());
   REQUIRE(cluster.AwaitLeader() == 1);
   CHECK(cluster.Propose(1, {"10"}).value().results.front() == "11");
+  CHECK(cluster.At(1).node->Describe().problems.at(0).kind == "too_few_voters");
 
   REQUIRE(cluster.Start(2).ok());
   REQUIRE(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
   CHECK(absl::StrContains(cluster.At(2).fault.message(), "left behind"));
+  CHECK(cluster.CountLogged(2, "move their directories away") == 0);
   cluster.Crash(2);
   CHECK(InspectQuorumDirectory(StorageOfMember(cluster, 2)).value().log_end == behind.log_end);
 

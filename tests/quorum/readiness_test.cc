@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorum/quorum_cluster.h"
+#include "quorum/roll_call.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {
@@ -29,6 +30,13 @@ class ProbedCluster : public QuorumCluster {
     std::string kinds;
     for (const HealthProblem& problem : At(id).node->Describe().problems) absl::StrAppend(&kinds, problem.kind, ";");
     return kinds;
+  }
+
+  // What /health/in-sync says.
+  std::string WhyNotInSync(int id) {
+    const RollResult roll = CallRoll(*At(id).node);
+    Await([&] { return roll().empty(); }, absl::Milliseconds(20));
+    return WhatBlocks(At(id).node->Describe().problems, Blocks::kNextStop) + WhatBlocks(roll(), Blocks::kNextStop);
   }
 
   int leader = 0;
@@ -111,6 +119,78 @@ TEST_CASE("A follower reports its stuck disk, and the leader reports that follow
   REQUIRE(cluster.Propose(cluster.leader, {"1"}).ok());
   CHECK(cluster.Await([&] { return cluster.Kinds(cluster.follower) == "slow_disk;"; }));
   CHECK(cluster.Await([&] { return cluster.Kinds(cluster.leader) == "voter_behind;"; }));
+}
+
+TEST_CASE("Every member's roll call misses a voter that can't stand in", "[quorum]") {
+  ProbedCluster cluster;
+  const int sick = cluster.follower;
+  const int other = 6 - sick - cluster.leader;
+  REQUIRE(cluster.WhyNotInSync(other).empty());
+  std::string cause = absl::StrCat("on node ", sick);
+  SECTION("it still loads") {
+    cluster.Crash(sick);
+    cluster.At(sick).threads.Keep("quorate-apply");
+    REQUIRE(cluster.Start(sick).ok());
+    REQUIRE(cluster.Await([&] { return cluster.Kinds(sick) == "catching_up;" && cluster.Kinds(other).empty(); }));
+  }
+  SECTION("its disk hangs") {
+    cluster.At(sick).threads.Keep("quorate-log");
+    REQUIRE(cluster.Propose(cluster.leader, {"1"}).ok());
+    REQUIRE(cluster.Await([&] { return cluster.Kinds(sick) == "slow_disk;"; }));
+  }
+  SECTION("it has just fallen silent") {
+    cluster.Isolate(sick, true);
+    cause = absl::StrCat(" ", sick);
+  }
+  for (const int id : {other, cluster.leader}) CHECK_THAT(cluster.WhyNotInSync(id), matchers::Contains(cause));
+  cluster.Isolate(sick, false);
+  cluster.At(sick).threads.LetGo();
+  REQUIRE(cluster.Await([&] { return (cluster.Kinds(1) + cluster.Kinds(2) + cluster.Kinds(3)).empty(); }));
+  CHECK(cluster.WhyNotInSync(other).empty());
+}
+
+TEST_CASE("A seat that waits for a new disk counts as a missing voter", "[quorum]") {
+  ProbedCluster cluster;
+  const int id = cluster.follower;
+  cluster.Crash(id);
+  cluster.ReplaceDisk(id);
+  cluster.adjust = [](QuorumOptions& options) { options.auto_join = true; };
+  REQUIRE(cluster.Start(id).ok());
+  REQUIRE(cluster.Await([&] { return VotersOf(cluster, cluster.leader).size() == 2; }));
+  CHECK(cluster.Kinds(cluster.leader) == "too_few_voters;");
+  CHECK(cluster.Await([&] { return cluster.Kinds(cluster.leader).empty(); }));
+}
+
+TEST_CASE("A member reports that its clock is an hour behind", "[quorum]") {
+  struct LateClock final : Clock {
+    Instant Now() override { return base->Now(); }
+    absl::Time WallNow() override { return base->WallNow() - delay; }
+    Clock* base = nullptr;
+    absl::Duration delay = absl::Hours(1);
+  } clock;
+  ProbedCluster cluster;
+  const int id = cluster.follower;
+  clock.base = &cluster.clock();
+  cluster.Crash(id);
+  cluster.adjust_dependencies = [&](QuorumCluster::Member&, QuorumDependencies& parts) { parts.clock = &clock; };
+  REQUIRE(cluster.Start(id).ok());
+  REQUIRE(cluster.Await([&] { return cluster.Kinds(id) == "clock_wrong;" && cluster.Kinds(cluster.leader).empty(); }));
+  CHECK_THAT(cluster.At(id).node->Describe().problems[0].message, matchers::Contains("3600 s behind"));
+  CHECK_FALSE(cluster.Await([&] { return !cluster.Kinds(cluster.leader).empty(); }, absl::Seconds(12)));
+  clock.delay = {};
+  CHECK(cluster.Kinds(id).empty());
+}
+
+TEST_CASE("A member reports a large log that no snapshot shortens", "[quorum]") {
+  const bool takes_snapshots = GENERATE(false, true);
+  QuorumCluster cluster(1);
+  cluster.adjust = [](QuorumOptions& options) { options.snapshots.log_bytes = 1000; };
+  cluster.StartAll();
+  cluster.At(1).machine->takes_snapshots = takes_snapshots;
+  REQUIRE(cluster.AwaitLeader() == 1);
+  for (int round = 0; round < 100; ++round) REQUIRE(cluster.Propose(1, {"1", "2", "3"}).ok());
+  const std::vector<HealthProblem> problems = cluster.At(1).node->Describe().problems;
+  CHECK((problems.empty() ? "" : problems[0].kind) == (takes_snapshots ? "" : "log_unbounded"));
 }
 
 TEST_CASE("A raised problem shows in readiness, the metrics and the log until it is cleared", "[quorum]") {

@@ -6,12 +6,12 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "monitor/node_health.h"
 #include "node/member_start.h"
 #include "quorate/blocking.h"
 #include "quorate/cluster_member.h"
 #include "quorate/proposal_client.h"
 #include "raft_topics/plane.h"
-#include "raft_topics/plane_health.h"
 #include "service/key_codec.h"
 #include "shards/planes.h"
 #include "support/process.h"
@@ -154,10 +154,15 @@ TEST_CASE_METHOD(Counters, "An instance whose replicas can't open isn't ready", 
   options.topics[0].state_machines = [this](const ReplicaInfo& replica) {
     return is_stuck ? nullptr : MakeCounts(replica);
   };
-  const raft_topics::PlaneHealth health(node::RaftPlaneOf(Open(std::move(options))));
-  CHECK(Soon([&] { return !health.Serves().value_or(absl::OkStatus()).ok(); }));
+  ClusterMember& member = Open(std::move(options));
+  const node::NodeHealth& health = node::HealthOfMember(member);
+  CHECK(Soon([&] { return absl::StrContains(health.Readiness().message(), "4 of this host's 4 groups"); }));
+  CHECK(ReasonOf(member.WaitUntilInSync(absl::Milliseconds(10))) == Reason::kDeadlineExceeded);
   is_stuck = false;
-  CHECK(Soon([&] { return health.Serves() == absl::OkStatus(); }));
+  RequireOk(member.WaitUntilInSync(kPatience));
+  RequireOk(health.Readiness());
+  RequireOk(member.Shutdown(kPatience));
+  CHECK(ReasonOf(member.WaitUntilInSync(kPatience)) == Reason::kShuttingDown);
 }
 
 TEST_CASE_METHOD(Counters, "An instance that can't load the ACLs lets others lead", "[keyed_calls]") {

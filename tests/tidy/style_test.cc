@@ -119,10 +119,11 @@ std::vector<Ban> Bans() {
            R"(\b(sleep_for|sleep_until|usleep|nanosleep|SleepFor|sleep)\s*\(|\bCondVar(\(\)\.|\{\}\.| never\b)|\bpoll\(nullptr)"),
        {"lib", "tests", "examples"},
        {"lib/base/", "lib/net/", "lib/transport/", "tests/support/wait.cc", "tests/transport/", "tests/tidy/",
+        "tests/operations/sync_hangs.cc",
         // These poll a remote cluster, or back off from it.
         "lib/cli/admin/replica_moves.cc", "lib/cli/admin/directory_moves.cc", "lib/cli/migrate/target_cluster.cc",
-        "lib/cli/server/health_command.cc", "lib/monitor/check_health.cc", "lib/monitor/in_sync.cc",
-        "lib/raft_topics/admin/topic_backup.cc", "lib/client/cluster_client.cc", "examples/replicated_sqlite/client.cc",
+        "lib/cli/server/health_command.cc", "lib/monitor/check_health.cc", "lib/raft_topics/admin/topic_backup.cc",
+        "lib/client/cluster_client.cc", "examples/replicated_sqlite/client.cc",
         "examples/replicated_kv/demonstration.cc",
         // These block their caller, and poll a state whose changes nothing announces.
         "lib/multiraft/quorum_host.cc", "lib/node/cluster_member.cc", "lib/service/quorum_member.cc",

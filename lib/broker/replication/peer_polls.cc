@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "metadata/hosting.h"
 #include "wire/messages/log_offsets.h"
 
@@ -36,14 +37,11 @@ std::string DescribeClockFault(const BrokerContext& context) {
 void NoteClockFault(const std::shared_ptr<BrokerContext>& context) {
   std::string fault = DescribeClockFault(*context);
   if (fault.empty()) return;
-  context->problems->Note(
-      context->clock->Now(),
-      {"clock_wrong", std::move(fault), "Synchronize the nodes' clocks, and let the brokers reach each other",
-       HealthSeverity::kWarning},
-      "", [weak = std::weak_ptr<BrokerContext>(context)] {
-        const std::shared_ptr<BrokerContext> alive = weak.lock();
-        return alive != nullptr && !DescribeClockFault(*alive).empty();
-      });
+  context->problems->Note(context->clock->Now(), MakeProblem("clock_wrong", std::move(fault)), "",
+                          [weak = std::weak_ptr<BrokerContext>(context)] {
+                            const std::shared_ptr<BrokerContext> alive = weak.lock();
+                            return alive != nullptr && !DescribeClockFault(*alive).empty();
+                          });
 }
 
 }  // namespace

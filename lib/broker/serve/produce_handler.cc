@@ -7,6 +7,7 @@
 #include "absl/hash/hash.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "broker/batch_walk.h"
 #include "broker/coordinator/transaction_verifier.h"
@@ -117,10 +118,8 @@ void ReportRefusal(const BrokerContext& context, const PartitionTable& table,
     // This is only a notice, because the fault may be one producer's.
     context.problems->Note(
         context.clock->Now(),
-        {"clients_refused", "records are refused, because their timestamps are too far from this node's clock",
-         "Synchronize the clocks, or raise message.timestamp.after.max.ms or before.max.ms. event=produce_refused "
-         "names the topic",
-         HealthSeverity::kNotice});
+        MakeProblem("clients_refused/timestamps",
+                    "records are refused, because their timestamps are too far from this node's clock"));
   }
   const uint64_t batches = context.metrics->CountRefusal(slot.error_code, context.clock->Now());
   if (batches == 0) return;

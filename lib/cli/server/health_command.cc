@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "cli/commands.h"
@@ -20,6 +19,7 @@
 #include "cli/common/output.h"
 #include "quorate/health.h"
 #include "quorate/member_checks.h"
+#include "quorate/metadata.h"
 
 namespace quorate::cli {
 namespace {
@@ -75,12 +75,7 @@ void PrintHealth(const std::vector<HealthProblem>& problems, OutputFormat format
 // hidden from the user.
 std::vector<HealthProblem> FindHealthProblems(AdminClient& admin) {
   std::vector<HealthProblem> problems = CheckHealth(admin, HealthSeverity::kNotice);
-  if (IsOutOfReach(problems)) {
-    if (absl::StrContains(problems.front().message, "this port doesn't serve")) {
-      problems.front().remedy = "If this is an embedded member, pass the address of its status server as --url";
-    }
-    return problems;
-  }
+  if (IsOutOfReach(problems)) return problems;
   const absl::Status visible = RequireAllTopicsVisible(admin);
   if (IsAccessDenied(visible)) {
     problems.insert(problems.begin(), {"unreachable", std::string(visible.message()), std::string(kDescribeAllRemedy)});
@@ -93,9 +88,11 @@ std::vector<HealthProblem> FindHealthProblems(AdminClient& admin) {
 }
 
 // Only the instances know their own problems. Unlike Kafka's brokers, they take the login that the controllers take.
-bool HidesRaftInstances(AdminClient& admin) {
+bool HidesInstances(AdminClient& admin) {
   const absl::Status asked = admin.DescribeLogDirs(std::vector<NodeId>()).status();
   if (ReasonOf(asked) != Reason::kInvalidArgument) return false;  // not a controller's port
+  const absl::StatusOr<PlacementDescription> placement = admin.DescribePlacement();
+  if (placement.ok() && !placement->declared_topics.empty()) return true;
   const auto topics = admin.DescribeTopics(std::nullopt);
   return topics.ok() && std::ranges::any_of(*topics, [](const TopicDescription& topic) {
            return KindIn({topic.configs.begin(), topic.configs.end()}) == TopicKind::kRaft;
@@ -104,7 +101,7 @@ bool HidesRaftInstances(AdminClient& admin) {
 
 std::vector<HealthProblem> CheckCluster(const HealthArgs& args, const Context& context, AdminClient& admin) {
   std::vector<HealthProblem> problems = FindHealthProblems(admin);
-  if (IsOutOfReach(problems) || !HidesRaftInstances(admin)) return problems;
+  if (IsOutOfReach(problems) || !HidesInstances(admin)) return problems;
   const auto instances = ConnectToInstances(context, args.connection);
   if (instances.ok()) return FindHealthProblems(**instances);
   problems.insert(problems.begin(), {"unreachable", std::string(instances.status().message()), "Repeat the check"});

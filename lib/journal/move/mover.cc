@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "base/retry.h"
 #include "base/text.h"
 #include "journal/errors.h"
@@ -110,10 +111,7 @@ std::vector<HealthProblem> Mover::Problems() const {
   const MutexLock lock(mutex_);
   if (failures_.empty()) return {};
   const std::string more = failures_.size() > 1 ? absl::StrCat("; so have ", failures_.size() - 1, " more") : "";
-  return {HealthProblem{"move_failed", failures_.begin()->second + more,
-                        "Remove the cause, and repeat quorate reassign-partitions --execute; or name the replica's "
-                        "present directory there",
-                        HealthSeverity::kWarning}};
+  return {MakeProblem("move_failed", failures_.begin()->second + more)};
 }
 
 // ---- From one step to the next ----

@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "config/option_fields.h"
 #include "config/topic_settings.h"
@@ -167,13 +168,12 @@ void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::C
 
 // All groups or transactions depend on an internal topic, so no other topic hides its failure.
 void NoteFailedCreation(const Backend& backend, const std::string& topic, absl::string_view why) {
-  backend.problems->Note(
-      backend.clock->Now(),
-      {"auto_create_failed", absl::StrCat("a client needs the topic ", topic, ", which can't be created: ", why),
-       "Start more brokers, correct the replication factor or the limit in the configuration, or create the topic with "
-       "quorate topics"},
-      IsInternalTopic(topic) ? topic : "",
-      [requests = backend.requests, topic] { return !requests->Image()->FindTopic(topic).has_value(); });
+  backend.problems->Note(backend.clock->Now(),
+                         MakeProblem("auto_create_failed", absl::StrCat("a client needs the topic ", topic,
+                                                                        ", which can't be created: ", why)),
+                         IsInternalTopic(topic) ? topic : "", [requests = backend.requests, topic] {
+                           return !requests->Image()->FindTopic(topic).has_value();
+                         });
 }
 
 void LogFailedCreation(const Backend& backend, absl::string_view example, size_t count, absl::string_view why) {

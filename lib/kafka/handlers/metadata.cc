@@ -12,6 +12,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "config/option_fields.h"
 #include "controller/topics.h"
 #include "kafka/handlers/auto_create.h"
@@ -121,10 +122,11 @@ void NoteMissingListener(const Backend& backend, const MetadataImage& image, con
     const NodeId leader = partition->leader;
     return backend.problems->Note(
         backend.clock->Now(),
-        {"listener_missing",
-         absl::StrCat("clients of the listener ", listener, " can't use the topic ", topic.name.value_or(""),
-                      ", because broker ", leader.value(), " lacks that listener"),
-         absl::StrCat("Add ", listener, " to that broker's listeners and advertised.listeners, and restart it")},
+        MakeProblem(
+            "listener_missing",
+            absl::StrCat("clients of the listener ", listener, " can't use the topic ", topic.name.value_or(""),
+                         ", because broker ", leader.value(), " lacks that listener"),
+            absl::StrCat("Add ", listener, " to that broker's listeners and advertised.listeners, and restart it")),
         listener, [requests = backend.requests, leader, listener] {
           return LacksListener(*requests->Image(), leader, listener);
         });

@@ -27,7 +27,6 @@ RaftReplicaDescription FromListedReplica(NodeId instance, const wire::RaftReplic
 RaftPartitionDescription::State StateOfReplicas(const std::vector<RaftReplicaDescription>& replicas,
                                                 const PartitionDescription& assigned) {
   using State = RaftPartitionDescription::State;
-  if (std::ranges::any_of(replicas, &RaftReplicaDescription::leads)) return State::kLed;
   if (replicas.empty() || replicas.front().log_end.end <= Offset(0)) return State::kNoRecords;
   std::vector<ReplicaKey> voters = replicas.front().voters;
   if (voters.empty()) {
@@ -37,14 +36,16 @@ RaftPartitionDescription::State StateOfReplicas(const std::vector<RaftReplicaDes
     return replica.log_end.end > Offset(0) &&
            std::ranges::any_of(voters, [&](const ReplicaKey& voter) { return voter.Matches(replica.key); });
   });
+  // A leader without a majority keeps its role until its timeout, but commits nothing.
+  if (2 * present <= std::ssize(voters)) return State::kNoMajority;
+  if (std::ranges::any_of(replicas, &RaftReplicaDescription::leads)) return State::kLed;
   // M-205: if only an observer has the best log, no voter loses its mark.
   const bool one_may_campaign = std::ranges::any_of(replicas, [&](const RaftReplicaDescription& replica) {
     const bool has_seat =
         std::ranges::any_of(voters, [&](const ReplicaKey& voter) { return voter.Matches(replica.key); });
     return has_seat && (!replica.awaits_best_log || replica.log_end == replicas.front().log_end);
   });
-  if (!one_may_campaign) return State::kNoMajority;
-  return 2 * present > std::ssize(voters) ? State::kElecting : State::kNoMajority;
+  return one_may_campaign ? State::kElecting : State::kNoMajority;
 }
 
 bool IsFencedByNow(AdminClient& admin, NodeId instance) {
