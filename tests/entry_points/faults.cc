@@ -1,6 +1,7 @@
 #include "faults.h"
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <filesystem>
 #include <limits>
@@ -152,7 +153,13 @@ int64_t Strikes(const std::string& name) {
 void Pass(const std::string& place) {
   while (Strike(place + "_hangs") != 0) absl::SleepFor(absl::Milliseconds(50));
   if (Strike(place + "_throws") != 0) throw std::runtime_error(place + " has thrown");
-  absl::SleepFor(absl::Microseconds(Strike(place + "_sleeps")));
+  const int64_t micros = Strike(place + "_sleeps");
+  if (micros == 0) return;
+  // A host replaces a thread that sleeps, so only these turns bound the capacity, as cores would.
+  static std::array<std::mutex, 4> cores;
+  static std::atomic<size_t> turn = 0;
+  const std::lock_guard lock(cores[turn++ % cores.size()]);
+  absl::SleepFor(absl::Microseconds(micros));
 }
 
 FileSystem* FaultyFiles() {

@@ -13,7 +13,7 @@ from load_rows import tallies
 from rig import IDS, Service, eventually, require, service
 
 CAPACITY = 200  # records a second
-APPLY_THREADS = 4  # QuorumHostOptions::apply_threads
+CORES = 4  # as in faults.cc
 WINDOW_S = 5
 
 
@@ -56,7 +56,7 @@ def main() -> None:
             made.partitions = 1 if kind == "member" else options.partitions
             made.found()
             for node in IDS:
-                made.fault(node, "apply_sleeps", min(made.partitions, APPLY_THREADS) * 1_000_000 // CAPACITY)
+                made.fault(node, "apply_sleeps", min(made.partitions, CORES) * 1_000_000 // CAPACITY)
             for factor in options.factors:
                 measure(made, factor, options.seconds)
                 made.await_in_sync()
