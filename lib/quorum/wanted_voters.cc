@@ -10,6 +10,7 @@
 #include "base/problem_kinds.h"
 #include "base/voter_check.h"
 #include "quorate/status.h"
+#include "raft/apply_backlog.h"
 #include "raft/control_records.h"
 #include "raft/voter_set.h"
 
@@ -17,8 +18,6 @@ namespace quorate::quorum {
 namespace {
 
 constexpr absl::Duration kOutdatedListCheckPeriod = absl::Seconds(1);
-// A replica says that it is busy only once its records have waited for a while.
-constexpr absl::Duration kNewcomerWatch = absl::Milliseconds(600);
 // A static voter that has never started has no directory id, and its seat matches any.
 constexpr DirectoryId kNeverSeenDirectory{Uuid(1, 1)};
 
@@ -156,7 +155,8 @@ bool WantedVoters::Serves(Move& move, const ReplicaKey& key) const {
     if (!replica.last_fetch.has_value()) continue;
     const Instant since = move.keeps_up_since.try_emplace(key, *replica.last_fetch).first->second;
     const bool is_new = std::ranges::count(move.newcomers, key.id) > 0;
-    return *replica.last_fetch > lately && (!is_new || *replica.last_fetch - since >= kNewcomerWatch);
+    // A replica says that it is busy only once its records have waited for a while.
+    return *replica.last_fetch > lately && (!is_new || *replica.last_fetch - since >= 2 * raft::kBusyLag);
   }
   move.keeps_up_since.erase(key);
   return false;

@@ -128,7 +128,8 @@ std::vector<Ban> Bans() {
         // These block their caller, and poll a state whose changes nothing announces.
         "lib/multiraft/quorum_host.cc", "lib/node/cluster_member.cc", "lib/service/quorum_member.cc",
         "lib/service/run_until_signalled.cc", "lib/test_cluster/test_cluster.cc",
-        "tests/multiraft/sick_host.cc"},  // its delays are the fault
+        // Their delays are the fault.
+        "tests/multiraft/sick_host.cc", "tests/entry_points/faults.cc", "tests/entry_points/load.cc"},
        "wait for a condition with a deadline (tests/support/wait.h), or use virtual time"},
   };
 }
