@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "quorate/quorum_member.h"
 #include "quorate/status.h"
 #include "service/proposal_cluster.h"
 #include "support/catch.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
+#include "support/wait.h"
 
 namespace quorate::service_test::callbacks {
 namespace {
@@ -42,8 +42,7 @@ struct Served {
   std::string Ask(absl::string_view question) {
     ++asked;
     if (question == "throw") throw std::runtime_error("no such key");
-    for (const absl::Time end = absl::Now() + kAmple; hangs && absl::Now() < end;)
-      absl::SleepFor(absl::Milliseconds(1));
+    testing::WaitUntil([this] { return !hangs; }, kAmple);
     return "answer";
   }
 
