@@ -34,6 +34,8 @@ class ProbedCluster : public QuorumCluster {
 
   // What /health/in-sync says.
   std::string WhyNotInSync(int id) {
+    // An answer names its question by the time, which stands still here unless the test waits.
+    clock().Advance(absl::Microseconds(1));
     const RollResult roll = CallRoll(*At(id).node);
     Await([&] { return roll().empty(); }, absl::Milliseconds(20));
     return WhatBlocks(At(id).node->Describe().problems, Blocks::kNextStop) + WhatBlocks(roll(), Blocks::kNextStop);
