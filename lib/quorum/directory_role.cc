@@ -1,4 +1,4 @@
-#include "quorate/directory_role.h"
+#include "quorum/directory_role.h"
 
 #include <optional>
 

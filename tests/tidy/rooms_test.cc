@@ -34,7 +34,7 @@ const std::map<std::string, std::set<std::string>> kStrangers = {
     {"net", {"wire"}},
     {"transport", {"raft", "storage", "wire"}},
     {"quorum", {"net", "wire"}},
-    {"service", {"raft", "storage", "quorum", "wire"}},
+    {"service", {"raft", "storage", "wire"}},
     {"multiraft", {"net", "wire"}},
     {"testing", {"net", "service", "wire"}},
     {"metadata", {"raft", "storage", "net", "transport", "quorum", "service", "testing", "config"}},

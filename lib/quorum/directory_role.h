@@ -1,13 +1,11 @@
-// File: quorate/directory_role.h
+// File: quorum/directory_role.h
 //
 // Keeps each kind of member out of the others' directories. Their files have the same formats, so it would otherwise
 // write its records into a log that another state machine reads. A QuorumHost has its own check, and its own layout.
 //
-// QuorumMember, ClusterMember and Node call these themselves. Call them with kMember if you assemble a QuorumNode.
-//
-// Link quorate::quorum. Null for `files` means PosixFileSystem(). The functions block, and any thread may call them.
-#ifndef QUORATE_DIRECTORY_ROLE_H_
-#define QUORATE_DIRECTORY_ROLE_H_
+// Null for `files` means PosixFileSystem(). The functions block, and any thread may call them.
+#ifndef QUORATE_QUORUM_DIRECTORY_ROLE_H_
+#define QUORATE_QUORUM_DIRECTORY_ROLE_H_
 
 #include <cstdint>
 #include <string>
@@ -27,4 +25,4 @@ void MarkDirectoryRole(FileSystem* files, const std::string& path, DirectoryRole
 
 }  // namespace quorate
 
-#endif  // QUORATE_DIRECTORY_ROLE_H_
+#endif  // QUORATE_QUORUM_DIRECTORY_ROLE_H_
