@@ -1,9 +1,10 @@
 """The rows in which an operator does only what the probes allow."""
 
 import json
+import shutil
 
 from machine_rows import goes_on_without
-from rig import CLIENT, IDS, KINDS, Service, eventually, require
+from rig import CLIENT, IDS, KINDS, Nodes, Service, eventually, require
 from rows import NO_STATE_MACHINE, row
 
 LOG_BYTES = 20_000
@@ -72,6 +73,34 @@ def slow_new_disk(service: Service) -> None:
     found_with_snapshots(service)
     service.wipe(1)
     load_slowly(service, 1, "ready")
+
+
+@row(host="the application recovers each group (tests/multiraft)", node=NO_STATE_MACHINE)
+def one_copy_after_a_recovery(service: Service) -> None:
+    """Most disks are lost, and the operator follows the manual. The new copies are slow."""
+    found_with_snapshots(service)
+    service.await_recovery()
+    service.kill(*IDS)
+    for node in (1, 2):
+        shutil.rmtree(service.data(node))
+    Nodes.run(service.quorate, "member", "recover", service.data(3), "--execute")
+    service.start(3)
+    for node in (1, 2):
+        service.launch(node, "load_hangs").must()
+    if service.kind == "cluster":
+        eventually("the partitions are recovered", lambda: service.on_all(service.read, 3) if service.try_tool(
+            "partitions", "recover", "--topic", "ledger", "--execute") else None)
+        service.tool("cluster", "confirm-recovery")
+    await_strike(service, 1, "load_hangs")
+    for _ in range(10):
+        service.await_service(3)
+        require(not service.get(3, "/health/in-sync"), "/health/in-sync passes with one copy")
+        require(service.kind != "cluster" or not service.try_tool("health"), "health passes with one copy")
+    for node in (1, 2):
+        service.fault(node, "load_hangs", 0)
+    service.await_in_sync(3)
+    service.kill(3)
+    service.await_service(1, 2)
 
 
 def move_to_newcomers(service: Service, leader: int, leavers: list[int]) -> bool:

@@ -107,9 +107,15 @@ class Service:
     def logs(self) -> str:
         return "".join(path.read_text(errors="replace") for path in self.folder.glob("*.log"))
 
-    def tool(self, name: str, *arguments: object) -> str:
+    def try_tool(self, *arguments: object) -> Answer:
         servers = ",".join(f"127.0.0.1:{self.ports[node]}" for node in IDS)
-        return Nodes.run(self.quorate, name, *arguments, "--bootstrap-server", servers)
+        try:
+            return Answer("ok", Nodes.run(self.quorate, *arguments, "--bootstrap-server", servers))
+        except SystemExit as failure:
+            return Answer("unknown", str(failure))
+
+    def tool(self, *arguments: object) -> str:
+        return self.try_tool(*arguments).must()
 
     def properties(self, node: int, settings: dict[str, object]) -> str:
         def listeners(host: object) -> str:
