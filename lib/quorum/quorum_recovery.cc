@@ -24,6 +24,7 @@
 #include "quorum/guarded.h"
 #include "quorum/new_quorum.h"
 #include "quorum/recover.h"
+#include "quorum/soundness.h"
 #include "raft/epoch_gaps.h"
 #include "raft/voter_set.h"
 #include "storage/directory_marks.h"
@@ -93,6 +94,15 @@ class StoppedReplica {
       return RefuseRecovery(
           "the log in ", options_.path,
           " is empty: choose a directory that has records. If there is none, see \"A lost majority\" in the manual");
+    }
+    const std::string verdict = storage::JoinPath(options_.path, quorum::kVerdictFile);
+    const absl::StatusOr<bool> is_unsound = options_.files->Exists(verdict);
+    if (!is_unsound.ok()) return is_unsound.status();
+    if (*is_unsound) {
+      return RefuseRecovery(
+          "the state of ", options_.path,
+          " is known to differ or to be damaged: recover without that directory. To use it nevertheless, remove ",
+          verdict);
     }
     const absl::StatusOr<Batch> batch = quorum::MakeNewQuorumBatch(survivor_, random);
     if (!batch.ok()) return batch.status();

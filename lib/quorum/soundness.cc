@@ -14,9 +14,6 @@
 namespace quorate::quorum {
 namespace {
 
-// Its first line is Verdict::difference, and the rest Verdict::damage.
-constexpr absl::string_view kVerdictFile = "unsound";
-
 bool HasWillingVoter(const EngineContext& context) {
   const raft::Core& core = *context.core;
   return std::ranges::any_of(core.Progress(), [&](const raft::ReplicaProgress& replica) {

@@ -17,6 +17,9 @@
 
 namespace quorate::quorum {
 
+// Its first line says how the state differs, and the rest how it is damaged.
+inline constexpr absl::string_view kVerdictFile = "unsound";
+
 class Engine;
 
 class Soundness {

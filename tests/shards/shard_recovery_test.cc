@@ -331,6 +331,35 @@ TEST_CASE("A founder that has missed the founding completes a majority (M-204)",
   CHECK(site.Count(3) == "2");
 }
 
+TEST_CASE("An older copy of a founder's disk completes no majority (M-204)", "[shard_recovery]") {
+  Site site;
+  site.replicas = 3;
+  site.Join({1, 2});
+  site.Stop(2);
+  site.Save(2);
+  site.Join({2, 3, 4});
+  site.AwaitInSync(3);
+  site.Stop(3);
+  CHECK(site.Count(2) == "1");
+  site.running.clear();
+  site.PutBack(2);
+  site.Join({1, 2, 3});
+  CHECK_FALSE(site.running.at(3)->Write("t", site.KeyOf(0), "x").ok());
+  site.Start({4});
+  CHECK(site.Count(3) == "2");
+}
+
+TEST_CASE("A recovery refuses a directory whose state is unsound", "[shard_recovery]") {
+  Site site;
+  site.Join({1});
+  site.StopAll();
+  const std::string verdict = site.Files(1).path + "/unsound";
+  RequireOk(storage::WriteFile(PosixFileSystem(), verdict, "it differs\n"));
+  CHECK(absl::StrContains(FormNewQuorum(site.Files(1)).status().message(), verdict));
+  fs::remove(verdict);
+  RequireOk(FormNewQuorum(site.Files(1)).status());
+}
+
 TEST_CASE("Of two recoveries that have chosen different survivors, one is refused (M-207)", "[shard_recovery]") {
   Site site;
   site.Join({1, 2});
