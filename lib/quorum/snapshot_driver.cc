@@ -27,6 +27,18 @@ constexpr absl::Duration kSparesFollowersMax = absl::Seconds(10);
 
 absl::Status NoStore() { return absl::NotFoundError("this node has no store for snapshots"); }
 
+// A capture holds memory until the snapshot thread has destroyed it, so it keeps the host's turn that long.
+class UnneededCapture final : public SnapshotSource {
+ public:
+  UnneededCapture(std::shared_ptr<Share> turn, std::unique_ptr<SnapshotSource> source)
+      : turn_(std::move(turn)), source_(std::move(source)) {}
+  absl::StatusOr<std::optional<std::string>> Next() override { return source_->Next(); }
+
+ private:
+  const std::shared_ptr<Share> turn_;
+  const std::unique_ptr<SnapshotSource> source_;
+};
+
 }  // namespace
 
 // ---- Taking a snapshot -------------------------------------------------------------------------------
@@ -101,8 +113,11 @@ void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState>& captured) {
   }
   // Skip the write if the newest snapshot already covers the captured state. Either the state machine has applied
   // nothing since that snapshot, or this node installed that snapshot during the capture.
-  if (captured->position.end <= context_.core->snapshot().end)
+  if (captured->position.end <= context_.core->snapshot().end) {
+    captured->source =
+        std::make_unique<UnneededCapture>(context_.turns.HandOver(Work::kSnapshot), std::move(captured->source));
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
+  }
   absl::StatusOr<SnapshotHead> head = context_.HeadOf(*captured);
   if (!head.ok()) return OnSnapshotWritten(head.status());
   capture_end_ = captured->position.end;
