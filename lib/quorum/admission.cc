@@ -161,7 +161,9 @@ absl::Duration Admission::TimeNeeded(Instant now) const {
   // The waits for a host's threads vary more, and a refusal has to queue for them too.
   if (context_.turns.Awaits(Work::kWindow)) seconds = std::max(seconds, 3 * shared()->Measure(now).lasting);
   // The queue is shorter than it could be, so that it is gone soon after the overload.
-  seconds = std::max(seconds, std::min(4 * seconds, 0.4 * absl::ToDoubleSeconds(window_.longest_timeout())));
+  // One patient caller must not raise this margin beyond what the others have.
+  const absl::Duration usual_timeout = std::min(window_.longest_timeout(), Proposal().timeout);
+  seconds = std::max(seconds, std::min(4 * seconds, 0.4 * absl::ToDoubleSeconds(usual_timeout)));
   // Some proposals must remain, because only they can show that the pace has improved.
   return std::min(absl::Seconds(seconds), window_.longest_timeout() * 0.8);
 }
