@@ -1,5 +1,6 @@
 #include "raft_topics/replica_desk.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -111,7 +112,13 @@ absl::StatusOr<ReplicaDesk::Response> ReplicaDesk::Download(const PartitionId& i
     const auto done = [this, lane = lane_, number = request.transfer](const absl::StatusOr<BackupInfo>& backup) {
       lane->Post([this, number, status = backup.status()] { transfers_[number].prepared = status; });
     };
-    const auto take = [&](QuorumNode& node) { node.Backup(FolderOf(request.transfer), kReplicaBackupMax, done); };
+    const auto take = [&](QuorumNode& node) {
+      // A backup would wait behind the hung call, and hold up those of the other partitions.
+      const QuorumDescription own = node.Describe();
+      if (own.apply_stalled || std::ranges::count(own.problems, "apply_hangs", &HealthProblem::kind) > 0)
+        return done(RefuseOperator("its state machine hangs"));
+      node.Backup(FolderOf(request.transfer), kReplicaBackupMax, done);
+    };
     const ReplicaPtr replica = plane_->Find(id);
     if (replica == nullptr || !replica->Use(take)) return RefuseOperator("this instance has no open replica");
     prepared.reset();
