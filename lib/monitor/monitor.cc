@@ -205,6 +205,8 @@ std::vector<HealthProblem> Monitor::SurveyNow(absl::Duration patience) {
   const MetadataImagePtr image = sources_.node->image();
   http::ClusterFacts facts = OwnFacts(quorum);
   facts.brokers = BrokersOf(*image);
+  // A worker has no copy, and needn't accept connections.
+  std::erase_if(facts.brokers, [](const http::BrokerFacts& broker) { return broker.id >= metadata::kWorkerIdMin; });
   const auto is_other = [this](const http::BrokerFacts& broker) { return broker.id != options_.id && !broker.fenced; };
   const bool is_alone =
       options_.is_controller && quorum.voters.size() == 1 && std::ranges::none_of(facts.brokers, is_other);

@@ -21,7 +21,10 @@ namespace {
 
 // Empty if the broker serves.
 std::string WhyBrokerIsIdle(const NodeStatus& status, const MetadataImage& image) {
-  if (status.broker != BrokerState::kRunning) return absl::StrCat("the broker's state is ", ToString(status.broker));
+  if (status.broker != BrokerState::kRunning) {
+    return absl::StrCat("the broker's state is ", ToString(status.broker), status.broker_problem.ok() ? "" : ": ",
+                        status.broker_problem.message());
+  }
   // The state changes only with the controller's responses, so a broker that is cut off never leaves kRunning.
   if (!status.broker_problem.ok())
     return absl::StrCat("the broker's heartbeat fails: ", status.broker_problem.message());

@@ -39,7 +39,12 @@ Owed Refill::OwedByPeers() {
   Owed owed = Owed::kNothing;
   const MutexLock lock(mutex_);
   for (const PeerHostStatus& peer : peers) {
-    if (!peer.up || peer.known_level < kRollCallLevel) continue;
+    if (!peer.up) continue;
+    // A host of release 0.5 can't say what it owes, so its leaders get time to find this one.
+    if (peer.known_level < kRollCallLevel) {
+      owed = std::max(owed, Owed::kUnknown);
+      continue;
+    }
     const auto answer = answers_.find(peer.id);
     owed = std::max(owed, answer == answers_.end() ? Owed::kCopies : answer->second);
   }
