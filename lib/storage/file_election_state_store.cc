@@ -135,7 +135,9 @@ absl::StatusOr<std::optional<ElectionState>> FileElectionStateStore::Load() {
   // A Node can't see which log an application's DataDirectory hands out. Here that is known, and nothing is written
   // yet.
   const std::string directory = path_.substr(0, path_.rfind('/'));
-  if (state.ok() && HasMark(files_, directory, kClusterRoleName)) {
+  const absl::StatusOr<bool> is_of_node = files_->Exists(JoinPath(directory, kClusterRoleName));
+  if (state.ok() && !is_of_node.ok()) return dead_ = is_of_node.status();
+  if (state.ok() && *is_of_node) {
     dead_ = CheckKindOfLog(files_, directory, !hold_->has_file_log(), state->value_or(ElectionState()).standing);
     if (!dead_.ok()) return dead_;
   }
