@@ -50,7 +50,7 @@ void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* p
   if (quorum.apply_stalled) {
     problems->push_back(
         MakeProblem("apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age)));
-  } else if (const absl::Duration lag = member.catch_up.Lag(); lag > kApplyLagMax) {
+  } else if (const absl::Duration lag = std::max(member.catch_up.Lag(), quorum.apply_age); lag > kApplyLagMax) {
     if (member.context.tenancy != nullptr && quorum.apply_age > kApplyLagMax) {
       problems->push_back(MakeProblem(
           "apply_hangs", "its state machine has applied none of the waiting records for " + text(quorum.apply_age)));
