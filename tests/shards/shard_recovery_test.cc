@@ -236,7 +236,10 @@ TEST_CASE("A controller is replaced by a new list of members and one removal", "
     site.Join({id});
   }
   site.Stop(3);
-  RequireOk(site.running.at(4)->WaitUntilReady(kWait));
+  REQUIRE(Soon([&] {
+    const QuorumDescription quorum = site.node(4).DescribeQuorum();
+    return quorum.is_voter && !quorum.committed_voters.has_value();
+  }));
   RequireOk(
       Await<absl::Status>([&](auto done) { site.node(1).RemoveController(old, {.timeout = kWait}, std::move(done)); }));
   CHECK(Soon([&] { return site.node(4).DescribeQuorum().voters.size() == 3; }));
