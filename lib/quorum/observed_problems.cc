@@ -47,10 +47,12 @@ std::optional<HealthProblem> FindMissingStep(const ObservedMember& member) {
 void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* problems) {
   const QuorumDescription& quorum = member.quorum;
   const auto text = [](absl::Duration age) { return absl::FormatDuration(absl::Trunc(age, absl::Milliseconds(1))); };
+  // The lag begins anew with the first record behind a hung read. A long load is only `catching_up`.
+  const absl::Duration call_age = member.catch_up.Describe().empty() ? quorum.apply_age : absl::ZeroDuration();
   if (quorum.apply_stalled) {
     problems->push_back(
         MakeProblem("apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age)));
-  } else if (const absl::Duration lag = std::max(member.catch_up.Lag(), quorum.apply_age); lag > kApplyLagMax) {
+  } else if (const absl::Duration lag = std::max(member.catch_up.Lag(), call_age); lag > kApplyLagMax) {
     if (member.context.tenancy != nullptr && quorum.apply_age > kApplyLagMax) {
       problems->push_back(MakeProblem(
           "apply_hangs", "its state machine has applied none of the waiting records for " + text(quorum.apply_age)));
