@@ -48,7 +48,8 @@ void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* p
   const QuorumDescription& quorum = member.quorum;
   const auto text = [](absl::Duration age) { return absl::FormatDuration(absl::Trunc(age, absl::Milliseconds(1))); };
   // The lag begins anew with the first record behind a hung read. A long load is only `catching_up`.
-  const absl::Duration call_age = member.catch_up.Describe().empty() ? quorum.apply_age : absl::ZeroDuration();
+  const bool has_caught_up = member.context.core != nullptr && member.catch_up.Describe().empty();
+  const absl::Duration call_age = has_caught_up ? quorum.apply_age : absl::ZeroDuration();
   if (quorum.apply_stalled) {
     problems->push_back(
         MakeProblem("apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age)));
