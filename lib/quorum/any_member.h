@@ -44,6 +44,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   void SendWaitingWrites();
   void OnTime(Instant now);
   RollCall& roll_call() { return roll_call_; }
+  LagNotes& lag_notes() { return lag_notes_; }
   void SetHistory(HistoryId history) { link_.SetHistory(history); }
   void FailAll(const absl::Status& why);
   [[nodiscard]] bool has_writes() const { return !writes_.empty(); }
@@ -70,7 +71,8 @@ class AnyMember final : private PeerLinks::SideHandler {
   SideLink link_;
   RollCall roll_call_{context_, peers_, link_};
   VoterClocks clocks_{context_, link_, roll_call_.roll()};
-  WantedVoters wanted_voters_{context_, calls_};
+  LagNotes lag_notes_{context_, link_, roll_call_};
+  WantedVoters wanted_voters_{context_, calls_, lag_notes_};
   LeaderDesk desk_;
   LeaderCaller caller_{context_, link_, calls_, desk_};
   Writes writes_{context_, caller_};

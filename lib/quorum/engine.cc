@@ -430,15 +430,10 @@ bool Engine::OfferLeadership(NodeId to) {
   return offered;
 }
 
-std::vector<ReplicaKey> Engine::BusyFollowers() {
-  std::vector<ReplicaKey> busy;
-  context_.strand.RunAndWait([&] {
-    if (!context_.runs()) return;
-    for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
-      if (replica.busy) busy.push_back(replica.key);
-    }
-  });
-  return busy;
+std::vector<ReplicaKey> Engine::LoadingFollowers() {
+  std::vector<ReplicaKey> loading;
+  context_.strand.RunAndWait([&] { loading = any_member_.lag_notes().Loading(); });
+  return loading;
 }
 
 void Engine::AnnounceTo(const ReplicaKey& replica) {
@@ -536,6 +531,7 @@ void Engine::Flush() {
     calls_.admission().AfterEvents(feed_.reached());
     UpdateLeadership();
     catch_up_.AfterEvents();
+    any_member_.lag_notes().SendIfDue(catch_up_, feed_.applied_end());
     health_.AfterEvents();
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());

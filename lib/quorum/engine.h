@@ -133,8 +133,8 @@ class Engine final {
   void StepDown();  // at once, if it leads
   // Begins a transfer, and returns true, if this node leads and `to` is a voter that would lead as well.
   bool OfferLeadership(NodeId to);
-  // On a leader: the replicas that say that their state machines are behind.
-  std::vector<ReplicaKey> BusyFollowers();
+  // On a leader: the replicas whose state machines may lack the state (lag_notes.h).
+  std::vector<ReplicaKey> LoadingFollowers();
   // As Core::AnnounceTo.
   void AnnounceTo(const ReplicaKey& replica);
   // SnapshotDriver::ShortenLog.

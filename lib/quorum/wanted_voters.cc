@@ -150,7 +150,9 @@ bool WantedVoters::Serves(Move& move, const ReplicaKey& key) const {
   if (key.Matches(context_.options.self)) return true;
   const Instant lately = std::max(move.changed_at, context_.Now() + -context_.options.timeouts.fetch);
   for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
-    if (!key.Matches(replica.key) || replica.busy || replica.durable_end < move.goal) continue;
+    if (!key.Matches(replica.key) || replica.durable_end < move.goal) continue;
+    if (replica.last_fetch > lately && lag_notes_.HasApplied(replica.key, move.goal, move.changed_at)) return true;
+    if (replica.busy) continue;
     if (replica.asleep) return true;
     if (!replica.last_fetch.has_value()) continue;
     const Instant since = move.keeps_up_since.try_emplace(key, *replica.last_fetch).first->second;

@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "quorum/lag_notes.h"
 #include "quorum/leader_calls.h"
 #include "quorum/voter_plan.h"
 
@@ -28,7 +29,8 @@ absl::StatusOr<ReplicaKey> FindVoterToRemove(const raft::Core& core, NodeId id);
 
 class WantedVoters {
  public:
-  WantedVoters(EngineContext& context, Calls& calls) : context_(context), calls_(calls) {}
+  WantedVoters(EngineContext& context, Calls& calls, const LagNotes& lag_notes)
+      : context_(context), calls_(calls), lag_notes_(lag_notes) {}
 
   void Serve(absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply);
   // Reports initial voters that SetVoters has outdated.
@@ -59,6 +61,7 @@ class WantedVoters {
 
   EngineContext& context_;
   Calls& calls_;
+  const LagNotes& lag_notes_;
   std::weak_ptr<const std::vector<Voter>> wanted_;  // of the moves under way
   Instant next_report_;
 };

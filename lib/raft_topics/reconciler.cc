@@ -110,7 +110,7 @@ std::optional<GroupView> Reconciler::ViewOf(const PartitionId& id, const Led& le
   // ISR.
   const std::optional<PartitionInfo> partition = context_.image->FindPartition(id.topic, id.partition);
   std::vector<ReplicaKey> loading;
-  port->WithEngine([&](quorum::Engine& engine) { loading = engine.BusyFollowers(); });
+  port->WithEngine([&](quorum::Engine& engine) { loading = engine.LoadingFollowers(); });
   std::erase_if(loading, [&](const ReplicaKey& key) {
     return partition.has_value() && std::ranges::count(partition->isr, key.id) > 0;
   });
