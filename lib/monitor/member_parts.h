@@ -54,6 +54,7 @@ struct MemberParts {
   // start.
   std::function<void(InstancePort port)> serve_calls = {};
   std::function<void()> stop_calls = {};
+  std::function<void()> flush_log = [] {};  // the last step of a shutdown
   // The node sets these two, and they work as long as it exists.
   std::function<MetadataImagePtr()> image = {};
   const NodeHealth* health = nullptr;

@@ -21,6 +21,7 @@ struct QueuedLogSink::Queue {
     LogLevel level;
     std::string component;
     std::string text;
+    bool is_forced = false;  // it came through WriteAnyLevel
     [[nodiscard]] size_t bytes() const { return sizeof(Line) + text.size(); }
   };
 
@@ -49,7 +50,8 @@ struct QueuedLogSink::Queue {
       const Line line = std::move(lines.front());
       lines.pop_front();
       lock.Unlock();
-      sink->Write(line.level, line.component, line.text);
+      line.is_forced ? sink->WriteAnyLevel(line.level, line.component, line.text)
+                     : sink->Write(line.level, line.component, line.text);
       lock.Lock();
       bytes = is_closed ? 0 : bytes - line.bytes();
       if (dropped > 0 && !is_closed && (lines.empty() || SystemClock()->Now() >= reports_at)) {
@@ -95,14 +97,23 @@ QueuedLogSink::~QueuedLogSink() {
 bool QueuedLogSink::Enabled(LogLevel level) const { return queue_->sink->Enabled(level); }
 
 void QueuedLogSink::Write(LogLevel level, absl::string_view component, absl::string_view line) {
-  if (!Enabled(level)) return;
+  if (Enabled(level)) Enqueue(level, component, line, /*is_forced=*/false);
+}
+
+bool QueuedLogSink::CanWriteAnyLevel() const { return queue_->sink->CanWriteAnyLevel(); }
+
+void QueuedLogSink::WriteAnyLevel(LogLevel level, absl::string_view component, absl::string_view line) {
+  Enqueue(level, component, line, /*is_forced=*/true);
+}
+
+void QueuedLogSink::Enqueue(LogLevel level, absl::string_view component, absl::string_view line, bool is_forced) {
   Queue& queue = *queue_;
   const MutexLock lock(queue.mutex);
   if (queue.bytes >= (level >= LogLevel::kWarning ? kBytesMax : kBytesMax / 4 * 3)) {
     ++queue.dropped;
     return;
   }
-  queue.Add({level, std::string(component), std::string(line)});
+  queue.Add({level, std::string(component), std::string(line), is_forced});
   // An application may end its process in `on_fault`, and its log should then have the cause.
   if (level != LogLevel::kError || SystemClock()->Now() < queue.error_waits_at) return;
   queue.error_waits_at = SystemClock()->Now() + Queue::kPatience;

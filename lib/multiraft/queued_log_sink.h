@@ -28,11 +28,15 @@ class QueuedLogSink final : public LogSink {
 
   [[nodiscard]] bool Enabled(LogLevel level) const override;
   void Write(LogLevel level, absl::string_view component, absl::string_view line) override;
+  [[nodiscard]] bool CanWriteAnyLevel() const override;
+  void WriteAnyLevel(LogLevel level, absl::string_view component, absl::string_view line) override;
   // Waits for the queued lines, for a second at most.
   void Flush();
 
  private:
   struct Queue;
+
+  void Enqueue(LogLevel level, absl::string_view component, absl::string_view line, bool is_forced);
 
   const std::shared_ptr<Queue> queue_;
   std::unique_ptr<Executor> thread_;

@@ -20,6 +20,7 @@
 #include "metadata/hosting.h"
 #include "monitor/member_parts.h"
 #include "monitor/node_health.h"
+#include "multiraft/queued_log_sink.h"
 #include "net/local_address.h"
 #include "node/declared_topics.h"
 #include "node/key_service.h"
@@ -70,6 +71,12 @@ class RunningMember final : public ClusterMember {
     const std::string listener = config::InterBrokerListener(plan.node);
     parts_ = MakeParts(plan);
     for (const DeclaredTopic& topic : plan.topics) topic_names_.push_back(topic.name);
+    if (parts_->raft != nullptr && clock_ == SystemClock()) {
+      // M-173. The groups go on while the sink blocks, so the node's ports and dialers, which they need, must too.
+      const auto queue = std::make_shared<multiraft::QueuedLogSink>(plan.dependencies.log_sink);
+      plan.dependencies.log_sink = queue;
+      parts_->flush_log = [queue] { queue->Flush(); };
+    }
     plan.dependencies.member = parts_;
     plan.dependencies.data_plane = router_.get();
     if (plan.is_worker) plan.dependencies.directory = std::make_unique<WorkerDirectory>(plan);

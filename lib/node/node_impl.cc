@@ -716,9 +716,11 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
   // A member's data planes outlive it. A Node waits on, because its application may destroy the plane after Shutdown.
   if (!returned.ok() && dependencies_.member != nullptr) {
     ShowStopped();
+    dependencies_.member->flush_log();
     return returned;
   }
   Dismantle();
+  if (dependencies_.member != nullptr) dependencies_.member->flush_log();
   is_shut_down_ = true;
   return result;
 }

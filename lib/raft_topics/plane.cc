@@ -231,7 +231,9 @@ absl::Status HostedPlane::PrepareHost(const Parts& parts, multiraft::Host::Parts
     workers_ = *std::move(workers);
     host->keep = threads;
     options.storage.executors = threads.get();
-    options.log_sink = std::make_shared<multiraft::QueuedLogSink>(options.log_sink);
+    // The instance's own sink has a queue already.
+    if (options.log_sink != parts.storage.log_sink)
+      options.log_sink = std::make_shared<multiraft::QueuedLogSink>(options.log_sink);
   }
   options.storage.log_sink = options.log_sink;
   return absl::OkStatus();
