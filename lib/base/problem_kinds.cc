@@ -69,6 +69,9 @@ constexpr ProblemKind kOfNodes[] = {
     {"raft_replica_failed/ahead", kError, kNextStop,
      "Keep this replica, which has writes that its leader lacks. See \"Older copies\" in "
      "docs/manual/sharded-operations.md"},
+    {"raft_replica_failed/undeclared", kError, kReadiness,
+     "Declare the topic again, move its replicas to other instances, or run quorate topics --delete. If all instances "
+     "are fenced, give that command an address in members"},
     {"raft_recovery_waits", kError, kNextStop},
     {"raft_topic_hidden", kError, kNothing},
     {"raft_replica_hangs", kError, kNextStop,
@@ -90,6 +93,8 @@ constexpr ProblemKind kOfNodes[] = {
     {"too_few_replicas", kWarning, kNextStop},
     {"replica_behind", kWarning, kNextStop, kStopNoOther},
     {"replicas_copying", kWarning, kReadiness, "Wait, and replace no other disk meanwhile"},
+    {"replicas_copying/closed", kWarning, kReadiness,
+     "Replace no other disk. If this lasts, remove what keeps that replica from opening, or move it elsewhere"},
     {"internal_topic_replicas", kWarning, kNothing},
     {"transaction_open", kWarning, kNothing,
      "Run quorate transactions describe; check its producer, and check that its partitions accept writes"},
@@ -137,7 +142,7 @@ constexpr ProblemKind kOfQuorums[] = {
      "was deleted"},
     {"no_leader/topic", kError, kReadiness,
      "Start the missing instances, or finish the topic's restore. If most disks of the partition are lost, run quorate "
-     "partitions recover --topic $topic, which may lose writes"},
+     "partitions recover for its topic, which may lose writes"},
     {"not_voting", kWarning, kReadiness, "Wait, unless the cause names a step to take"},
     {"not_voting/node", kWarning, kReadiness, "Replace no other disk until this node is ready"},
     {"not_voting/host", kWarning, kReadiness,
@@ -205,15 +210,13 @@ constexpr NamesOnNode kNamesOnNode[] = {
     {"voter_unreachable", "voter_lost", "under_replicated"},
     {"voter_behind", "voter_lost", "under_replicated"},
     {"too_few_voters", "voter_lost", "under_replicated"},
-    {"clock_wrong", "clock_wrong", "clock_wrong"},
-    {"stopping", "stopping", "stopping"},
     {"not_open", "", "replica_behind"},
     {"groups_not_ready", "", "not_serving"},
     {"isolated", "", "not_serving"},
-    {"replicas_copying", "", "replicas_copying"},
-    {"host_down", "", "host_down"},
-    {"draining", "", "draining"},
 };
+// No release has reported these under another name.
+constexpr absl::string_view kSameOnNode[] = {"clock_wrong", "stopping",   "replicas_copying", "host_down",
+                                             "draining",    "overloaded", "log_unbounded"};
 
 constexpr absl::string_view kOfOwnCopies[] = {"replica_behind", "raft_replica_failed", "raft_replica_hangs"};
 constexpr absl::string_view kSharedByNodes[] = {
@@ -262,10 +265,18 @@ std::string RemedyForLostController(const ReplicaKey& voter) {
       voter.directory.is_zero() ? "$(quorate storage random-uuid)" : voter.directory.ToString());
 }
 
-HealthProblem OfSparePart(HealthProblem problem, absl::string_view subject) {
-  problem.message = absl::StrCat(subject, problem.message);
+HealthProblem OfSparePart(HealthProblem problem) {
   problem.blocks = std::min(problem.blocks, Blocks::kNextStop);
   return problem;
+}
+
+HealthProblem OfObserver(HealthProblem problem) {
+  if (problem.kind == "voter_lost") problem.blocks = Blocks::kNothing;
+  return problem;
+}
+
+HealthProblem QuoteProblem(absl::string_view where, const HealthProblem& problem) {
+  return {problem.kind, absl::StrCat(where, problem.message), problem.remedy, problem.severity, problem.blocks};
 }
 
 HealthProblem OfNodePart(NodePart part, HealthProblem problem) {
@@ -274,8 +285,9 @@ HealthProblem OfNodePart(NodePart part, HealthProblem problem) {
     problem.kind = std::string(part == NodePart::kControllers ? names.of_controllers : names.of_raft_topics);
     return problem;
   }
-  if (part == NodePart::kControllers) return problem;
-  absl::StrAppend(&problem.message, " (", problem.kind, ")");
+  if (part == NodePart::kControllers ||
+      std::ranges::count(problem_table::kSameOnNode, absl::string_view(problem.kind)) > 0)
+    return problem;
   problem.kind = part == NodePart::kHost ? "raft_host_unwell" : "raft_replica_unwell";
   return problem;
 }

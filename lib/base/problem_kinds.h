@@ -29,7 +29,7 @@ struct ProblemKind {
   absl::string_view key;
   HealthSeverity severity;
   Blocks blocks;
-  absl::string_view remedy = {};  // empty if it always depends on the cause; a host fills in "$topic"
+  absl::string_view remedy = {};  // empty if it always depends on the cause
 
   [[nodiscard]] absl::string_view name() const { return key.substr(0, key.find('/')); }
 };
@@ -46,8 +46,12 @@ std::string RemedyForLostController(const ReplicaKey& voter);
 
 // ---- From a part's list into its whole's ----
 
-// The whole serves without this part, so the problem holds up only the next stop. `subject` precedes the message.
-HealthProblem OfSparePart(HealthProblem problem, absl::string_view subject = {});
+// The whole serves without this part, so the problem holds up only the next stop.
+HealthProblem OfSparePart(HealthProblem problem);
+// For a node outside the controllers' voter set. The voters themselves say whether they miss its vote.
+HealthProblem OfObserver(HealthProblem problem);
+// The entry of a report on many groups, nodes or members. It says where, and then quotes one problem word for word.
+HealthProblem QuoteProblem(absl::string_view where, const HealthProblem& problem);
 
 // Alerts rely on the kinds that nodes have always had for the problems of these parts.
 enum class NodePart : uint8_t { kControllers, kHost, kReplica };

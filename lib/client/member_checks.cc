@@ -32,7 +32,8 @@ absl::StatusOr<std::vector<HealthProblem>> FetchMemberProblems(const OAuthEndpoi
   std::vector<HealthProblem> problems;
   for (size_t i = 0; i < json_array_size(listed); ++i) {
     const auto field = [&](const char* name) { return std::string(oauth::TextAt(json_array_get(listed, i), name)); };
-    problems.push_back({field("kind"), absl::StrCat("member ", *member, ": ", field("message")), field("remedy")});
+    problems.push_back(
+        QuoteProblem(absl::StrCat("member ", *member, ": "), {field("kind"), field("message"), field("remedy")}));
     for (const HealthSeverity severity : {HealthSeverity::kNotice, HealthSeverity::kWarning}) {
       if (field("severity") == ToString(severity)) problems.back().severity = severity;
     }

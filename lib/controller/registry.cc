@@ -238,7 +238,7 @@ absl::Status CheckHosting(const BrokerRegistrationRequest& request, const Metada
     if (metadata::CanHost(hosting, kind) && !drops_log && (has_groups || !is_group)) return true;
     const absl::string_view why = drops_log ? "serves only other topics" : metadata::WhyNotHosted(kind);
     status = Invalid(request, absl::StrCat("says that it ", why, ", but it has a replica of ", name,
-                                           "; first move such replicas away"));
+                                           "; first move such replicas away, or delete that topic"));
     return false;
   });
   return status;

@@ -299,28 +299,32 @@ void CheckFailingPartitions(const PartitionFacts::Tally& failing, Problems* prob
 }
 
 // A node states the severity itself, because its release may know more kinds than this one.
-Problems ProblemsOfNodes(const std::vector<NodeProblem>& reports) {
+Problems ProblemsOfNodes(const ClusterFacts& facts) {
   struct Entry {
-    const NodeProblem* example;
+    NodeProblem example;
     size_t more;
   };
   std::vector<Entry> entries;
-  for (const NodeProblem& report : reports) {
+  for (NodeProblem report : facts.node_problems) {
+    const auto is_reporter = [&report](const ReplicaStatus& voter) { return voter.key.id == report.node; };
+    if (facts.quorum.has_value() && std::ranges::none_of(facts.quorum->voters, is_reporter))
+      report.problem = OfObserver(report.problem);
+    report.problem = OfSparePart(report.problem);
     const auto is_alike = [&problem = report.problem](const Entry& entry) {
-      return entry.example->problem.kind == problem.kind && entry.example->problem.remedy == problem.remedy;
+      const HealthProblem& known = entry.example.problem;
+      return known.kind == problem.kind && known.remedy == problem.remedy && known.blocks == problem.blocks;
     };
     const auto alike = IsSharedByNodes(report.problem.kind) ? std::ranges::find_if(entries, is_alike) : entries.end();
     if (alike == entries.end()) {
-      entries.push_back({&report, 0});
+      entries.push_back({std::move(report), 0});
     } else {
       ++alike->more;
     }
   }
   Problems problems;
   for (const auto& [example, more] : entries) {
-    problems.push_back(
-        OfSparePart(example->problem, absl::StrCat("on node ", example->node.value(),
-                                                   more > 0 ? absl::StrCat(" (and ", more, " more alike), ") : ", ")));
+    const std::string others = more > 0 ? absl::StrCat(" (and ", more, " more alike)") : "";
+    problems.push_back(QuoteProblem(absl::StrCat("on node ", example.node.value(), others, ", "), example.problem));
   }
   return problems;
 }
@@ -434,7 +438,7 @@ bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replic
 }
 
 std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverity least) {
-  Problems problems = ProblemsOfNodes(facts.node_problems);
+  Problems problems = ProblemsOfNodes(facts);
   if (!facts.reached.ok()) {
     problems.push_back(
         MakeProblem("unreachable", absl::StrCat("no node responds: ", Cause(facts.reached)),

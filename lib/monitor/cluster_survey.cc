@@ -115,6 +115,27 @@ void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers
   }
 }
 
+absl::Status SurveyDescribed(AdminClient& admin, const std::vector<BrokerLogDirs>& described,
+                             http::ClusterFacts* facts) {
+  absl::Status answered;
+  for (const BrokerLogDirs& broker : described) {
+    for (http::BrokerFacts& known : facts->brokers) {
+      if (known.id != broker.broker) continue;
+      known.reached = broker.status;
+      if (broker.status.ok() && broker.directories.empty()) known.hosts_records = false;
+    }
+    if (!broker.status.ok()) continue;
+    const absl::StatusOr<int64_t> reserve = SurveyConfigs(admin, broker.broker, facts);
+    answered.Update(CheckAnswered("DescribeConfigs", reserve.status()));
+    for (const LogDirDescription& directory : broker.directories) {
+      facts->disks.push_back({broker.broker, directory.path, directory.status, directory.usable_bytes,
+                              directory.total_bytes, reserve.value_or(0)});
+      for (const ReplicaOnDisk& replica : directory.replicas) facts->topic_bytes[replica.topic] += replica.bytes;
+    }
+  }
+  return answered;
+}
+
 }  // namespace
 
 void AddConfigProblems(NodeId node, const std::map<std::string, std::string>& configs, http::ClusterFacts* facts) {
@@ -158,25 +179,24 @@ absl::Status SurveyControllers(AdminClient& admin, http::ClusterFacts* facts) {
   return absl::OkStatus();
 }
 
+absl::Status SurveyListedBrokers(AdminClient& admin, http::ClusterFacts* facts) {
+  std::vector<NodeId> listed;
+  for (const http::BrokerFacts& broker : facts->brokers) {
+    if (!broker.fenced) listed.push_back(broker.id);
+  }
+  if (listed.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::vector<BrokerLogDirs>> described = admin.DescribeLogDirs(std::move(listed));
+  if (described.ok()) return SurveyDescribed(admin, *described, facts);
+  // One of them has been fenced just now.
+  if (KafkaErrorOf(described.status()) == kafka_errors::kInvalidRequest) return described.status();
+  return CheckAnswered("DescribeLogDirs", described.status());
+}
+
 absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
   const absl::StatusOr<std::vector<BrokerLogDirs>> described = admin.DescribeLogDirs(std::nullopt);
   absl::Status answered = CheckAnswered("DescribeLogDirs", described.status());
   if (!described.ok()) return answered;  // A controller's port doesn't serve DescribeLogDirs.
-  for (const BrokerLogDirs& broker : *described) {
-    for (http::BrokerFacts& known : facts->brokers) {
-      if (known.id != broker.broker) continue;
-      known.reached = broker.status;
-      if (broker.status.ok() && broker.directories.empty()) known.hosts_records = false;
-    }
-    if (!broker.status.ok()) continue;
-    const absl::StatusOr<int64_t> reserve = SurveyConfigs(admin, broker.broker, facts);
-    answered.Update(CheckAnswered("DescribeConfigs", reserve.status()));
-    for (const LogDirDescription& directory : broker.directories) {
-      facts->disks.push_back({broker.broker, directory.path, directory.status, directory.usable_bytes,
-                              directory.total_bytes, reserve.value_or(0)});
-      for (const ReplicaOnDisk& replica : directory.replicas) facts->topic_bytes[replica.topic] += replica.bytes;
-    }
-  }
+  answered.Update(SurveyDescribed(admin, *described, facts));
   SurveyLeaders(admin, *described, facts);
   SurveySoleReplicas(*described, facts);
   // Skip ListTransactions if a broker is unreachable. The request goes to every broker, and would block until it times

@@ -41,6 +41,8 @@ void AddConfigProblems(NodeId node, const std::map<std::string, std::string>& co
 //
 // Returns an error if `facts` is incomplete because a request got no answer.
 absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
+// Likewise, but it asks only the unfenced brokers that `facts` lists, and only for their disks and problems.
+absl::Status SurveyListedBrokers(AdminClient& admin, http::ClusterFacts* facts);
 // Likewise adds the problems that the responding node and the dedicated controllers have found in themselves.
 absl::Status SurveyControllers(AdminClient& admin, http::ClusterFacts* facts);
 

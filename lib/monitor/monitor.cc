@@ -106,7 +106,7 @@ absl::Status Monitor::Start(bool has_sockets) {
   absl::StatusOr<Endpoint> bind = ParseAddress(options_.http_listener, true);
   if (!bind.ok()) return bind.status();
   const http::Sources sources{
-      .live = [this] { return sources_.node->status().fault; },
+      .live = [this] { return sources_.health->Liveness(); },
       .ready = [this] { return sources_.health->Readiness(); },
       .in_sync = [this](http::SyncScope scope) { return AwaitInSync(scope, absl::ZeroDuration()); },
       .snapshot = [this] { return TakeSnapshot(kScrapeWaitMax, GroupScope::kAll); },
@@ -206,7 +206,9 @@ std::vector<HealthProblem> Monitor::SurveyNow(absl::Duration patience) {
   http::ClusterFacts facts = OwnFacts(quorum);
   facts.brokers = BrokersOf(*image);
   // A worker has no copy, and needn't accept connections.
-  std::erase_if(facts.brokers, [](const http::BrokerFacts& broker) { return broker.id >= metadata::kWorkerIdMin; });
+  std::erase_if(facts.brokers, [&image](const http::BrokerFacts& broker) {
+    return metadata::IsWorker(*image->FindBroker(broker.id));
+  });
   const auto is_other = [this](const http::BrokerFacts& broker) { return broker.id != options_.id && !broker.fenced; };
   const bool is_alone =
       options_.is_controller && quorum.voters.size() == 1 && std::ranges::none_of(facts.brokers, is_other);
@@ -216,7 +218,7 @@ std::vector<HealthProblem> Monitor::SurveyNow(absl::Duration patience) {
   if (!admin.ok()) return http::FindProblems(facts);
   http::ClusterFacts survey{.brokers = facts.brokers};
   if (absl::StatusOr<QuorumDescription> led = (*admin)->DescribeQuorum(); led.ok()) survey.quorum = *std::move(led);
-  if (target.problem.empty()) facts.reached = SurveyBrokers(**admin, &survey);
+  if (target.problem.empty()) facts.reached = SurveyListedBrokers(**admin, &survey);
   if (survey.quorum.has_value()) facts.reached.Update(SurveyControllers(**admin, &survey));
   AddSurveyedFacts(survey, quorum, facts);
   return http::FindProblems(facts);

@@ -15,6 +15,8 @@
 #include "config/option_fields.h"
 #include "monitor/in_sync.h"
 #include "monitor/member_parts.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/status.h"
 
 namespace quorate::node {
 namespace {
@@ -30,6 +32,20 @@ std::string WhyBrokerIsIdle(const NodeStatus& status, const MetadataImage& image
     return absl::StrCat("the broker's heartbeat fails: ", status.broker_problem.message());
   const BrokerInfo* const broker = image.FindBroker(status.id);
   return broker != nullptr && broker->epoch == status.broker_epoch && broker->active() ? "" : "the broker is fenced";
+}
+
+// Such a refusal lasts until an operator acts, and would meet each instance of a rolling update.
+bool IsRegistrationRefused(const NodeStatus& status) {
+  const int16_t error = KafkaErrorOf(status.broker_problem);
+  return status.broker == BrokerState::kStarting &&
+         (error == kafka_errors::kInvalidRegistration || error == kafka_errors::kUnsupportedVersion ||
+          error == kafka_errors::kClusterAuthorizationFailed);
+}
+
+// The only problem that ends liveness. Finding it waits for no strand.
+std::vector<HealthProblem> HaltOfNode(const NodeStatus& status) {
+  if (status.fault.ok()) return {};
+  return {MakeProblem("halted", std::string(status.fault.message()))};
 }
 
 // Applies `rules` to metadata that are current. That scans all partitions, so the asker does it, and only once.
@@ -95,7 +111,8 @@ std::vector<HealthProblem> NodeHealth::ProblemsWithControllers(const NodeStatus&
     problems.push_back(MakeProblem("not_serving", std::move(idle)));
   if (dependencies_.member != nullptr && status.broker == BrokerState::kRunning)
     AppendProblems(dependencies_.member->topic_problems(*image), &problems);
-  if ((quorum.leader == kNoNode || !status.broker_problem.ok()) && ServesWithoutControllers(status)) {
+  const bool lacks_controllers = quorum.leader == kNoNode || !status.broker_problem.ok();
+  if (lacks_controllers && !IsRegistrationRefused(status) && ServesWithoutControllers(status)) {
     for (HealthProblem& problem : problems) problem = OfSparePart(problem);
   }
   return problems;
@@ -103,7 +120,7 @@ std::vector<HealthProblem> NodeHealth::ProblemsWithControllers(const NodeStatus&
 
 std::vector<HealthProblem> NodeHealth::ProblemsBesideServers() const {
   const NodeStatus status = sources_.node->status();
-  if (!status.fault.ok()) return {MakeProblem("halted", std::string(status.fault.message()))};
+  if (!status.fault.ok()) return HaltOfNode(status);
   if (is_stopped_) return {MakeProblem(kStoppingProblem, "this node was told to stop")};
   if (!status.running) return {MakeProblem("not_serving", "the node is starting")};
   std::vector<HealthProblem> problems = IssuerProblems(options_);
@@ -127,6 +144,10 @@ std::vector<HealthProblem> NodeHealth::Problems() const {
   AppendProblems(sources_.of_servers(), &problems);
   SortProblems(&problems);
   return problems;
+}
+
+absl::Status NodeHealth::Liveness() const {
+  return ProbeResult(HaltOfNode(sources_.node->status()), Blocks::kLiveness);
 }
 
 absl::Status NodeHealth::Readiness() const { return ProbeResult(ProblemsBesideServers(), Blocks::kReadiness); }

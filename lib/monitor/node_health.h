@@ -45,6 +45,7 @@ class NodeHealth {
   void NoteStopped() { is_stopped_ = true; }
 
   [[nodiscard]] std::vector<HealthProblem> Problems() const;  // worst first
+  [[nodiscard]] absl::Status Liveness() const;
   [[nodiscard]] absl::Status Readiness() const;
   // Asks for current metadata and, for the whole cluster, calls the rolls of the controllers and of the Raft hosts.
   [[nodiscard]] RollResult CallRoll(http::SyncScope scope, absl::Duration patience) const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/listener_security.h"
+#include "metadata/hosting.h"
 
 namespace quorate::node {
 namespace {
@@ -39,7 +40,8 @@ SurveyTarget ChooseSurveyTarget(const MetadataImage& image, const NodeOptions& o
     const BrokerEndpoint* const endpoint = EndpointForSurvey(broker, options, target.listener);
     if (endpoint == nullptr) return true;
     if (!options.is_broker && target.servers.empty()) target.listener = endpoint->address.listener;
-    if (broker.id == options.id) target.servers.clear();
+    // A worker needn't accept connections, so it comes last.
+    if (broker.id == options.id && !metadata::IsWorker(broker)) target.servers.clear();
     if (options.is_broker || endpoint->address.listener == target.listener) target.servers.push_back(endpoint->address);
     return broker.id != options.id;
   });

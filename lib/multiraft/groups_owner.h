@@ -11,6 +11,7 @@
 #include <functional>
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
 #include "quorate/types.h"
 
@@ -22,6 +23,10 @@ struct GroupPurpose {
   size_t voters = 0;        // that it should have, whatever voters_min says
   bool is_shelved = false;  // its replica is meant to be closed
 };
+
+inline std::string NameOfGroup(const ClusterId& group, const GroupPurpose& purpose) {
+  return purpose.topic.empty() ? "group " + group.ToString() : absl::StrCat(purpose.topic, "-", purpose.partition);
+}
 
 struct GroupsOwner {
   QuorumOwner kind = QuorumOwner::kHost;

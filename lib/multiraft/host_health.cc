@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "base/metrics_builder.h"
 #include "base/probes.h"
 #include "quorum/engine.h"
@@ -76,7 +75,7 @@ std::vector<HealthProblem> HostSurvey::Observe(const HostDescription& host) cons
   if (host.groups == 0 && !host.peers.empty() && std::ranges::none_of(host.peers, &PeerHostStatus::up))
     problems.push_back(MakeProblem("isolated", "this host has no group, and reaches no other host"));
   for (const PeerHostStatus& peer : host.peers) {
-    if (peer.up) continue;
+    if (peer.up || !parts_.ports->links->IsHeld(peer.id)) continue;
     // The groups that need this host report their voter.
     problems.push_back(MakeProblem(
         owner, "host_down", absl::StrCat("host ", peer.id.value(), " at ", peer.endpoint.Address(), " is down")));
@@ -119,14 +118,11 @@ HostHealth HostSurvey::SurveyGroups(const HostDescription& host) const {
     }
     if (!is_ready) ++unready;
   }
-  for (auto& [kind, problem] : examples) {
+  for (const auto& [kind, problem] : examples) {
     const std::vector<ClusterId>& affected = health.groups.at(kind);
-    const GroupPurpose first = parts_.owner->purpose(affected.front());
-    absl::StrReplaceAll({{"$topic", first.topic}}, &problem.remedy);
-    std::string subject =
-        first.topic.empty() ? "group " + affected.front().ToString() : absl::StrCat(first.topic, "-", first.partition);
+    std::string subject = NameOfGroup(affected.front(), parts_.owner->purpose(affected.front()));
     if (affected.size() > 1) absl::StrAppend(&subject, " (and ", affected.size() - 1, " more)");
-    health.problems.push_back(OfSparePart(std::move(problem), subject + ": "));
+    health.problems.push_back(QuoteProblem(subject + ": ", OfSparePart(problem)));
   }
   if (2 * unready > groups) {
     health.problems.push_back(MakeProblem(parts_.owner->kind, "groups_not_ready",

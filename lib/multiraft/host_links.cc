@@ -73,6 +73,23 @@ void HostLinks::Release(NodeId host) {
   if (const auto link = links_.find(host); link != links_.end()) --link->second.holds;
 }
 
+bool HostLinks::IsHeld(NodeId host) const {
+  const MutexLock lock(mutex_);
+  const auto link = links_.find(host);
+  return link != links_.end() && link->second.holds > 0;
+}
+
+void HostLinks::Introduce(NodeId host, const Endpoint& address) {
+  {
+    const MutexLock lock(mutex_);
+    if (host <= kNoNode || host == parts_.identity.self.id || links_.size() >= limits::kObserversMax) return;
+    Link& link = links_[host];
+    if (link.holds > 0 || link.session != kDown) return;
+    link.silent_beats = std::min(link.silent_beats, beats_per_timeout_);
+  }
+  NoteAddress(host, address);
+}
+
 void HostLinks::Redirect(NodeId host, const Endpoint& address) {
   const MutexLock lock(mutex_);
   const auto found = links_.find(host);

@@ -87,6 +87,9 @@ class HostLinks final : private PeerHandler {
   // A group needs this host, which is at `address` unless the links know better. Each Hold needs a Release.
   void Hold(NodeId host, const Endpoint& address);
   void Release(NodeId host);
+  [[nodiscard]] bool IsHeld(NodeId host) const;
+  // A third host reaches this one at `address`. The link is kept like that of a host that has connected by itself.
+  void Introduce(NodeId host, const Endpoint& address);
   // A host that is held has registered this address.
   void Redirect(NodeId host, const Endpoint& address);
   // Drops the parcel if the link is down.

@@ -61,6 +61,11 @@ void HostRoll::Receive(const Envelope& envelope, absl::string_view contents) {
     if (!in.ok() || envelope.sender.incarnation != parts_.process) return;
     roll_->Note(parts_.clock->Now(), {peer}, answer);
     if (wish == Wish::kOwed) parts_.refill->Note(peer, owed);
+    while (in.ok() && !in.AtEnd()) {
+      const NodeId host(in.Take<int32_t>());
+      const std::optional<Endpoint> address = UnpackAddress(in.TakeString<uint16_t>(UINT16_MAX));
+      if (address.has_value()) parts_.ports->links->Introduce(host, *address);
+    }
     return;
   }
   Question question{envelope.sender.incarnation, Instant::FromNanos(in.Take<int64_t>()), {}};
@@ -85,12 +90,18 @@ void HostRoll::Answer(NodeId asker, Wish wish) {
   }
   std::vector<HealthProblem> problems = wish == Wish::kProblems ? parts_.own() : std::vector<HealthProblem>();
   Owed owed = wish == Wish::kOwed ? OwedTo(asker, *parts_.ports) : Owed::kNothing;
-  // Only a group's leader misses a replica, and it may run on a host that the asker hasn't reached yet.
+  // Only a group's leader misses a replica, and it may run on a host that the asker hasn't reached yet. Two new hosts
+  // may not know of each other, so the asker gets the address.
+  std::string unlinked;
   for (const PeerHostStatus& peer : parts_.ports->links->Describe()) {
     if (!peer.up || peer.id == asker || std::ranges::count(question.linked, peer.id) > 0) continue;
     problems.push_back(MakeProblem("voter_unreachable", absl::StrCat("host ", peer.id.value(), " is up, but host ",
                                                                      asker.value(), " has no link to it")));
     owed = std::max(owed, Owed::kUnknown);
+    const auto address = PackAddress(peer.endpoint).contents.head;
+    AppendLittleEndian<int32_t>(peer.id.value(), &unlinked);
+    AppendLittleEndian(static_cast<uint16_t>(address.size()), &unlinked);
+    unlinked.append(address.begin(), address.end());
   }
   RollAnswer answer{question.asked_at, parts_.clock->WallNow()};
   if (wish == Wish::kProblems) answer.causes = WhatBlocks(problems, Blocks::kNextStop);
@@ -98,7 +109,7 @@ void HostRoll::Answer(NodeId asker, Wish wish) {
   AppendLittleEndian(static_cast<uint8_t>(wish), &bytes);
   answer.AppendTo(&bytes);
   AppendLittleEndian(static_cast<uint8_t>(owed), &bytes);
-  Send(asker, EnvelopeKind::kRollAnswer, question.process, bytes);
+  Send(asker, EnvelopeKind::kRollAnswer, question.process, bytes + unlinked);
 }
 
 }  // namespace quorate::multiraft

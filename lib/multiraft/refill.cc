@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <memory>
+#include <string>
 
+#include "absl/strings/str_cat.h"
 #include "base/roll.h"
 
 namespace quorate::multiraft {
@@ -63,19 +65,36 @@ Owed Refill::OwedFor(const ClusterId& group) const {
   return own->not_ready.empty() ? Owed::kNothing : Owed::kCopies;
 }
 
+// This wait has no bound, because whatever keeps the replica closed may meet the next machine too, and the last one.
+bool Refill::AwaitsOpening(const ClusterId& group) const {
+  if (parts_.ports->Find(group) != nullptr) return false;
+  const std::optional<Definition> stored = parts_.catalog->Find(group);
+  return stored.has_value() && stored->origin == Definition::Origin::kRestored &&
+         (is_new_disk_ || parts_.catalog->Reach(group).end == Offset(0)) && !parts_.owner->purpose(group).is_shelved;
+}
+
 std::optional<HealthProblem> Refill::Check() {
   if (is_over_) return std::nullopt;
   // The peers come first. A leader stops owing only after the replica is in the catalog.
   Owed owed = is_new_disk_ ? OwedByPeers() : Owed::kNothing;
+  std::string closed;
   for (const ClusterId& group : parts_.catalog->Groups()) {
-    if (owed == Owed::kCopies) break;
-    owed = std::max(owed, OwedFor(group));
+    if (AwaitsOpening(group)) {
+      closed = NameOfGroup(group, parts_.owner->purpose(group));
+      owed = Owed::kCopies;
+      break;
+    }
+    if (owed != Owed::kCopies) owed = std::max(owed, OwedFor(group));
   }
   const Instant now = parts_.clock->Now();
   const MutexLock lock(mutex_);
   gives_up_at_ = owed == Owed::kUnknown ? std::min(gives_up_at_, now + kRefillElectionMax) : Instant::Infinite();
   if (owed == Owed::kNothing || now >= gives_up_at_) is_over_ = true;
   if (is_over_) return std::nullopt;
+  if (!closed.empty()) {
+    return MakeProblem("replicas_copying/closed", absl::StrCat("this host has begun on an empty disk, and can't copy ",
+                                                               closed, " while that replica isn't open"));
+  }
   return MakeProblem(
       "replicas_copying",
       "this host has begun on an empty disk, and waits for the replicas that the other hosts may have for it");

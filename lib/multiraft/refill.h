@@ -51,6 +51,7 @@ class Refill {
 
  private:
   [[nodiscard]] Owed OwedByPeers();
+  [[nodiscard]] bool AwaitsOpening(const ClusterId& group) const;
   [[nodiscard]] Owed OwedFor(const ClusterId& group) const;
 
   const Parts parts_;

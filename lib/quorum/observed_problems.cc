@@ -123,12 +123,14 @@ void ObserveEmptySeats(const EngineContext& context, std::vector<HealthProblem>*
     if (voters.KeepsSeatFor(replaced.id)) wanted.insert(replaced.id);
   }
   for (const Voter& listed : context.options.initial_voters) {
+    // A node that has never had a seat gets one only from the leader's list. The restarts that spread a new list must
+    // go on until then.
+    bool is_due = context.core->role() == ReplicaRole::kLeader;
     // A recovery drops the other voters by their ids, and they join again. An operator removes a directory.
-    bool was_removed = false;
     for (const ReplicaKey& removed : voters.removed()) {
-      if (removed.id == listed.key.id) was_removed = !removed.directory.is_zero();
+      if (removed.id == listed.key.id) is_due = removed.directory.is_zero();
     }
-    if (listed.key.directory.is_zero() && !was_removed && !voters.notes().is_closed) wanted.insert(listed.key.id);
+    if (listed.key.directory.is_zero() && is_due && !voters.notes().is_closed) wanted.insert(listed.key.id);
   }
   for (const NodeId node : wanted) {
     if (std::ranges::any_of(context.core->voters(), [node](const Voter& voter) { return voter.key.id == node; }))

@@ -189,7 +189,9 @@ void ReplicaTable::HeedConsent() {
 void ReplicaTable::RenewProblems() {
   std::map<std::string, std::pair<HealthProblem, size_t>> kinds;
   const auto add = [&kinds](const HealthProblem& problem) {
-    ++kinds.try_emplace(problem.kind, problem, 0).first->second.second;
+    auto& [example, count] = kinds.try_emplace(problem.kind, problem, 0).first->second;
+    if (problem.blocks > example.blocks) example = problem;
+    ++count;
   };
   const Instant now = context_.clock->Now();
   std::set<ClusterId> shelved;
@@ -212,6 +214,11 @@ void ReplicaTable::RenewProblems() {
       add(MakeProblem(
           "raft_replica_stray", about(" is closed and kept, because the metadata have no place for it"),
           absl::StrCat("If its data aren't needed, create the file ", storage::JoinPath(context_.path, kConsentName))));
+    } else if (slot.fate == Fate::kOpen && !context_.is_current() &&
+               !context_.options.topics.contains(slot.info.topic)) {
+      // The controllers' refusal takes a moment, in which a supervisor must not see the instance ready.
+      add(MakeProblem("raft_replica_failed/undeclared",
+                      about(" is stored here, but this instance no longer declares its topic")));
     } else if (!slot.failure.ok() && slot.fate != Fate::kWait) {
       // A replica that halts at a leader from older copies (M-47) is the good one.
       const bool is_ahead = absl::StrContains(slot.failure.message(), "older copies");
@@ -222,9 +229,9 @@ void ReplicaTable::RenewProblems() {
   const MutexLock lock(mutex_);
   shelved_ = std::move(shelved);
   problems_.clear();
-  for (auto& [kind, found] : kinds) {
-    if (found.second > 1) absl::StrAppend(&found.first.message, " (and ", found.second - 1, " more)");
-    problems_.push_back(std::move(found.first));
+  for (const auto& [kind, found] : kinds) {
+    const auto& [example, count] = found;
+    problems_.push_back(count > 1 ? QuoteProblem(absl::StrCat("one of ", count, " alike: "), example) : example);
   }
 }
 

@@ -89,6 +89,8 @@ def lost_majority(instances: Instances, client: Client) -> None:
     instances.expect(0, "No partition lacks", "partitions", "recover", *TOPIC, "--execute")
     instances.kill(4, 5)
     await_state(instances, "no_majority")
+    wait_until("health names the topic",
+               lambda: "--topic" in instances.problems().get("partitions_without_majority", {}).get("remedy", ""))
     remedy = instances.problems()["partitions_without_majority"]["remedy"]
     (command,) = re.findall(r"quorate (partitions recover --topic \w+)", remedy)
     instances.expect(0, "would continue on instance 1", *command.split())

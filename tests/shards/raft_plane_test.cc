@@ -327,7 +327,7 @@ TEST_CASE("Health names a state machine that hangs, and Shutdown returns all the
   const std::unique_ptr<AdminClient> admin = *AdminClient::CreateTcp({.servers = {tally.at(2).address()}});
   const auto names_hang = [](const HealthProblem& problem) {
     return problem.severity == HealthSeverity::kError && absl::StartsWith(problem.message, "on node 2, t-0: ") &&
-           absl::EndsWith(problem.message, "(apply_hangs)");
+           problem.kind == "raft_replica_unwell" && absl::StrContains(problem.message, "has applied none");
   };
   CHECK(Soon([&] { return std::ranges::any_of(CheckHealth(*admin), names_hang); }));
   CHECK_THAT(tally.at(2).Shutdown(absl::ZeroDuration()).ToString(), matchers::Contains("hasn't returned"));
