@@ -16,7 +16,8 @@ function(entry_points_test name script)
   quorate_timeout(${name} 1200)
 endfunction()
 
-entry_points_test(entry_points table.py --rows frozen_voter slow_start newcomers_cannot_load apply_hangs query_throws)
+entry_points_test(entry_points table.py --rows frozen_voter slow_start newcomers_cannot_load apply_hangs query_throws
+  new_disk_cannot_open rollback_drops_a_topic unreachable_worker)
 entry_points_test(entry_points_long table.py)
 entry_points_test(entry_points_keepsake keepsake.py check)
 quorate_label(TESTS entry_points_long LABELS long)

@@ -18,13 +18,24 @@ class ClusterEntry final : public EntryPoint {
     options.address.host = "127.0.0.1";
     options.address.port = static_cast<uint16_t>(settings.Number("port"));
     options.on_fault = [](const absl::Status&) { Pass("on_fault"); };
-    options.topics = {
-        {.name = kTopic,
-         .partitions = settings.Number("partitions"),
-         .replicas = 3,
-         .state_machines =
-             [settings](const ReplicaInfo& replica) { return NewLedger(settings.Database(replica.directory)); },
-         .configure_group = [settings](QuorumOptions& group) { settings.FillGroup(&group); }}};
+    options.topics = {{.name = kTopic,
+                       .partitions = settings.Number("partitions"),
+                       .replicas = 3,
+                       .state_machines =
+                           [settings](const ReplicaInfo& replica) {
+                             if (replica.id.partition == 0) Pass("factory");
+                             return NewLedger(settings.Database(replica.directory));
+                           },
+                       .configure_group = [settings](QuorumOptions& group) { settings.FillGroup(&group); }}};
+    if (settings.Has("second_topic")) {
+      options.topics.push_back(options.topics.front());
+      options.topics.back().name = settings.Text("second_topic");
+    }
+    if (settings.Has("worker")) {
+      options.id = kNoNode;
+      options.storage = {};
+      options.topics.clear();
+    }
     if (settings.Has("version")) {
       options.configure = [settings](NodeOptions& node) {
         node.quorate_version_max = static_cast<int16_t>(settings.Number("version"));

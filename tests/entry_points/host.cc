@@ -78,6 +78,11 @@ class HostEntry final : public EntryPoint {
       if (const auto old = Exchange(event.group, nullptr)) old->node->Shutdown(absl::ZeroDuration()).IgnoreError();
       return host_->DeleteGroup(event.group).IgnoreError();
     }
+    try {
+      if (event.group == ids_.front()) Pass("factory");
+    } catch (...) {
+      return;
+    }
     const auto replica = std::make_shared<Replica>();
     QuorumOptions options{.cluster_id = event.group,
                           .digest = [ledger = &replica->ledger] { return DigestOf(*ledger); }};

@@ -5,7 +5,7 @@ import shutil
 
 from machine_rows import goes_on_without
 from rig import CLIENT, IDS, KINDS, Nodes, Service, eventually, require
-from rows import NO_STATE_MACHINE, row
+from rows import NO_DECLARATION, NO_STATE_MACHINE, row
 
 LOG_BYTES = 20_000
 
@@ -75,6 +75,22 @@ def slow_new_disk(service: Service) -> None:
     load_slowly(service, 1, "ready")
 
 
+@row(member="it has one replica (the row load_throws)", node=NO_STATE_MACHINE)
+def new_disk_cannot_open(service: Service) -> None:
+    """A supervisor that went on would erase the partition. So readiness waits, also after a restart, and says why."""
+    service.found()
+    service.wipe(1)
+    for _ in range(2):
+        service.launch(1, "factory_throws").must()
+        await_strike(service, 1, "factory_throws")
+        for partition in (1, 2):
+            eventually("the others serve", lambda partition=partition: service.write(1, partition))
+        eventually("the probe names the replica", lambda: "isn't open" in service.get(1, "/health/ready").text, 10)
+        service.stop(1)
+    service.start(1)
+    service.await_recovery()
+
+
 @row(host="the application recovers each group (tests/multiraft)", node=NO_STATE_MACHINE)
 def one_copy_after_a_recovery(service: Service) -> None:
     """Most disks are lost, and the operator follows the manual. The new copies are slow."""
@@ -103,6 +119,13 @@ def one_copy_after_a_recovery(service: Service) -> None:
     service.await_service(1, 2)
 
 
+def launch_newcomers(service: Service, leader: int, *faults: str) -> None:
+    members = service.members(*{"member": (leader, 4, 5), "host": (*IDS, 4, 5), "cluster": IDS}[service.kind])
+    for node in (4, 5):
+        service.launch(node, *faults, members=members).must()
+        eventually("it has registered", lambda node=node: service.kind != "cluster" or service[node].ask("ready"))
+
+
 def move_to_newcomers(service: Service, leader: int, leavers: list[int]) -> bool:
     """Asks that 4 and 5 replace the leavers in the first partition, and returns whether they have."""
     if service.kind == "member":
@@ -123,19 +146,89 @@ def newcomers_cannot_load(service: Service) -> None:
     service.partitions = 1
     found_with_snapshots(service)
     leader, *leavers = service.leader_first()
-    members = service.members(*{"member": (leader, 4, 5), "host": (*IDS, 4, 5), "cluster": IDS}[service.kind])
-    for node in (4, 5):
-        service.launch(node, "load_hangs", members=members).must()
-        eventually("it has registered", lambda node=node: service.kind != "cluster" or service[node].ask("ready"))
+    launch_newcomers(service, leader, "load_hangs")
     require(not move_to_newcomers(service, leader, leavers), "the voters have changed before the state was loaded")
     await_strike(service, 4, "load_hangs")
     service.kill(4, 5)
     service.await_service(*IDS)
-    for node in (4, 5):
-        service.launch(node, members=members).must()
+    launch_newcomers(service, leader)
     eventually("the newcomers vote", lambda: move_to_newcomers(service, leader, leavers), 90)
     service.kill(*leavers)
     service.await_service(leader, 4, 5)
+
+
+@row(node=NO_STATE_MACHINE)
+def newcomers_under_load(service: Service) -> None:
+    """Apply is the bottleneck, so every replica lags all the time."""
+    service.partitions = 1
+    found_with_snapshots(service)
+    leader, *leavers = service.leader_first()
+    launch_newcomers(service, leader)
+    for node in service.processes:
+        service.fault(node, "apply_sleeps", 20_000)
+    service[leader].send("load", 100, 90, LOG_BYTES // 10)
+    eventually("the leader is overloaded", lambda: "overloaded" in service.get(leader, "/metrics").text.split('"'))
+    eventually("the newcomers vote", lambda: move_to_newcomers(service, leader, leavers), 45)
+
+
+@row(host="its groups move (the rows newcomers_…)")
+def new_list_of_members(service: Service) -> None:
+    """The newcomer votes once the leader has the new list, so the gate must allow the restarts that lead there."""
+    service.found()
+    service.settings["members"] = service.members(*IDS, 4)
+    service.start(4)
+    eventually("it observes", lambda: "only observes" in service.get(4, "/health/ready").text)
+    leader = service.leader_first()[0] if service.kind == "member" else int(
+        service.tool("metadata-quorum", "describe", "--status").partition("LeaderId:")[2].split()[0])
+    for node in sorted(IDS, key=lambda node: node == leader):
+        service.await_in_sync()
+        service.stop(node)
+        service.start(node)
+    service.await_in_sync(*IDS, 4)
+
+
+@row(member="it asks only the voters", node="it asks only the voters and the registered brokers")
+def newcomers_come_and_go(service: Service) -> None:
+    """Neither lists the other. Once they are retired, nobody misses them."""
+    service.found()
+    for node in (4, 5):
+        service.launch(node, members=service.members(*IDS, *[node] * (service.kind == "host"))).must()
+    service.await_in_sync(*service.processes)
+    for node in (4, 5) if service.kind == "cluster" else ():
+        service.tool("brokers", "decommission", node)
+    service.stop(4, 5)
+    for node in (4, 5) if service.kind == "cluster" else ():
+        eventually("it is unregistered", lambda node=node: service.try_tool("cluster", "unregister", "--id", node))
+    service.await_in_sync()
+    eventually("nobody is missed", lambda: "host_down" not in service.get(1, "/status.json").must())
+
+
+@row(**NO_DECLARATION)
+def rollback_drops_a_topic(service: Service) -> None:
+    """The controllers refuse such an instance. The rollback must halt there, or it would fence them all."""
+    service.found(second_topic="added")
+    del service.settings["second_topic"]
+    service.stop(1)
+    service.start(1)
+
+    def names_the_remedy() -> bool:
+        probe = service.get(1, "/health/ready")
+        require(not probe, "an instance that can't register is ready")
+        return "delete that topic" in probe.text
+
+    eventually("the probe names the remedy", names_the_remedy)
+    eventually("the topic is deleted", lambda: service.try_tool("topics", "--delete", "--topic", "added"))
+    service.await_recovery()
+
+
+@row(**NO_DECLARATION)
+def unreachable_worker(service: Service) -> None:
+    """A worker has no copy, so it holds up no stop."""
+    service.found()
+    service.launch(4, worker=1, bind="127.0.0.2").must()
+    eventually("it has registered", lambda: service[4].ask("ready"))
+    service.await_service(4)
+    service.await_in_sync(*service.processes)
 
 
 FIXED_ADDRESSES = "each address stands in `members`"

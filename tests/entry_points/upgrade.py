@@ -7,6 +7,7 @@ Both programs are entry_point. Every process writes and reads throughout, and so
 
 import sys
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager
@@ -16,6 +17,7 @@ from rows import NO_CLIENT
 
 QUORATE, NEW, OLD = sys.argv[1:4]
 HELD = {"level": 3, "version": 11}
+REFILL_PATIENCE_S = 15
 
 
 @contextmanager
@@ -75,6 +77,27 @@ def upgrade(kind: str) -> None:
         print(f"{kind}: {outcomes.count('ok')} of {len(outcomes)} writes were acknowledged, and are there", flush=True)
 
 
+def upgrade_onto_new_disks(kind: str) -> None:
+    """The supervisor watches only readiness, and the old release can't say what it has for a new disk."""
+    with service(kind, QUORATE, OLD) as made:
+        made.found()
+        for node in IDS:
+            made.wipe(node)
+            made.launch(node, "factory_hangs", program=NEW).must()
+            if node == 1:
+                hangs_until = time.monotonic() + REFILL_PATIENCE_S + 3
+                while time.monotonic() < hangs_until:
+                    require(not made.get(node, "/health/ready"), "a new disk is ready without its replicas")
+                    time.sleep(0.1)
+            made.fault(node, "factory_hangs", 0)
+            eventually(f"{node} is ready", lambda node=node: made.get(node, "/health/ready"), 60)
+        made.await_recovery()
+        print(f"{kind}: all writes have reached the new disks", flush=True)
+
+
 if __name__ == "__main__":
-    with ProcessPoolExecutor(2) as processes:
-        list(processes.map(upgrade, sys.argv[4:] or KINDS))
+    with ProcessPoolExecutor(2) as processes, ProcessPoolExecutor(2) as waiting:
+        kinds = sys.argv[4:] or KINDS
+        refills = waiting.map(upgrade_onto_new_disks, {"host", "cluster"}.intersection(kinds))
+        list(processes.map(upgrade, kinds))
+        list(refills)
