@@ -289,12 +289,16 @@ absl::StatusOr<CapturedState> Applier::CaptureWhole() {
 absl::StatusOr<CapturedState> Applier::Capture() {
   absl::StatusOr<CapturedState> whole = CaptureWhole();
   if (!whole.ok() || whole->source != nullptr || parts_.database == nullptr) return whole;
-  // The snapshot lets the log go, so the database must not fall behind it. A failed sync may have dropped the pages
-  // that it couldn't write, so it isn't repeated (F-D09).
+  // The snapshot lets the log go, so the database must not fall behind it.
+  if (absl::Status synced = SyncDatabase(); !synced.ok()) return synced;
+  return WithSessions(SnapshotKind::kSmall, nullptr);
+}
+
+// A failed sync may have dropped the pages that it couldn't write, so it isn't repeated (F-D09).
+absl::Status Applier::SyncDatabase() {
   absl::Status status = parts_.database->Commit(applied_, append_time_ms_, /*has_records=*/false, sessions_);
   if (status.ok()) status = parts_.database->Sync();
-  if (status.ok()) return WithSessions(SnapshotKind::kSmall, nullptr);
-  parts_.owner->Fail(status);
+  if (!status.ok()) parts_.owner->Fail(status);
   return status;
 }
 

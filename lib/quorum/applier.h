@@ -68,6 +68,12 @@ class Applier {
   void CaptureForPeer(CaptureDone done);
   absl::Status Load(const SnapshotToLoad& snapshot);
 
+  // Makes the database durable at the present position. A failure halts the node.
+  absl::Status SyncDatabase();
+  // Whether the last snapshot that was loaded, and those that follow, say that the state differs.
+  [[nodiscard]] bool marks_snapshots() const { return sessions_.is_marked(); }
+  void MarkSnapshots(bool differs) { sessions_.set_marked(differs); }
+
   void ResumeAt(LogPosition stored) { stored_ = stored; }
   // What the state machine shows.
   [[nodiscard]] LogPosition position() const { return is_resuming() ? stored_ : applied_; }

@@ -295,8 +295,8 @@ absl::Status Database::Store(const DatabaseNote& note, std::string bytes) {
 
 absl::Status Database::Commit(LogPosition position, int64_t append_time_ms, bool has_records,
                               const SessionTable& sessions) {
-  const DatabaseNote note{cluster_,           history_,       position,       has_records || note_.has_records,
-                          note_.precedes_log, append_time_ms, has_sole_voter_};
+  const DatabaseNote note{cluster_,           history_,       position,        has_records || note_.has_records,
+                          note_.precedes_log, append_time_ms, has_sole_voter_, marks_};
   if (note == note_ && !has_records) return absl::OkStatus();
   NoteEncoder encoder(note);
   sessions.ForEachResult(snapshot_end_,

@@ -57,6 +57,8 @@ class Database {
   // The voters as of the next commit.
   void NoteVoters(const std::vector<Voter>& voters) { has_sole_voter_ = voters.size() == 1; }
   void NoteVotersIn(const Batch& batch);
+  void SetMarks(StateMarks marks) { marks_ = marks; }  // likewise
+  [[nodiscard]] StateMarks stored_marks() const { return note_.marks; }
   // The sessions' results below `end` are in a durable snapshot, so notes can omit them.
   void SetSnapshotEnd(Offset end) { snapshot_end_ = std::max(snapshot_end_, end); }
   // Whether the note lacks a new history, although no record may have been applied since.
@@ -112,6 +114,7 @@ class Database {
   SessionResults results_;
   HistoryId history_;
   bool has_sole_voter_ = false;
+  StateMarks marks_;
   Offset snapshot_end_;
   bool makes_checkpoint_ = false;
   std::vector<Task> after_checkpoint_;

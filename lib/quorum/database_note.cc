@@ -15,6 +15,8 @@ constexpr uint8_t kNoteVersion = 1;
 constexpr uint8_t kHasRecords = 1;
 constexpr uint8_t kPrecedesLog = 2;
 constexpr uint8_t kHasSoleVoter = 4;
+constexpr uint8_t kMarkedAsDifferent = 8;
+constexpr uint8_t kMarkedAsDamaged = 16;
 
 void PutUuid(const Uuid& id, std::string* out) {
   AppendLittleEndian(id.high(), out);
@@ -38,7 +40,8 @@ NoteEncoder::NoteEncoder(const DatabaseNote& note) {
   AppendLittleEndian(kNoteVersion, &bytes_);
   AppendLittleEndian(
       static_cast<uint8_t>((note.has_records ? kHasRecords : 0) | (note.precedes_log ? kPrecedesLog : 0) |
-                           (note.has_sole_voter ? kHasSoleVoter : 0)),
+                           (note.has_sole_voter ? kHasSoleVoter : 0) | (note.marks.differs ? kMarkedAsDifferent : 0) |
+                           (note.marks.is_damaged ? kMarkedAsDamaged : 0)),
       &bytes_);
   PutUuid(note.cluster.value(), &bytes_);
   PutUuid(note.history.value(), &bytes_);
@@ -75,6 +78,7 @@ absl::StatusOr<DatabaseNote> DecodeNote(absl::string_view bytes, SessionResults*
   note.has_records = (flags & kHasRecords) != 0;
   note.precedes_log = (flags & kPrecedesLog) != 0;
   note.has_sole_voter = (flags & kHasSoleVoter) != 0;
+  note.marks = {(flags & kMarkedAsDifferent) != 0, (flags & kMarkedAsDamaged) != 0};
   note.cluster = ClusterId(TakeUuid(&in));
   note.history = HistoryId(TakeUuid(&in));
   note.position.epoch = Epoch(in.Take<int32_t>());

@@ -17,6 +17,13 @@
 
 namespace quorate::quorum {
 
+// A verdict as the state itself carries it (soundness.h).
+struct StateMarks {
+  bool differs = false;
+  bool is_damaged = false;
+  friend bool operator==(const StateMarks&, const StateMarks&) = default;
+};
+
 struct DatabaseNote {
   ClusterId cluster = {};
   HistoryId history = {};
@@ -28,6 +35,7 @@ struct DatabaseNote {
   // Of the batch that ends at `position`. A log that was restored from a backup can repeat an epoch, but not this time.
   int64_t append_time_ms = 0;
   bool has_sole_voter = false;  // as of `position`; release 0.4 never sets it
+  StateMarks marks = {};
   friend bool operator==(const DatabaseNote&, const DatabaseNote&) = default;
 };
 

@@ -111,7 +111,7 @@ absl::Status HostNode::Start() {
 
 absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
   if (absl::Status usable = restore_.Find(); !usable.ok()) return usable;
-  if (absl::Status known = soundness_.Open(engine_.get()); !known.ok()) return known;
+  if (absl::Status known = soundness_.Open(engine_.get(), database_.get()); !known.ok()) return known;
   if (database_ == nullptr) return std::nullopt;
   absl::StatusOr<std::optional<Offset>> end = database_->Open();
   if (end.ok() && *end == Offset(0)) soundness_.Replaced(Offset(0));
@@ -125,7 +125,10 @@ absl::StatusOr<StartingState> HostNode::Resume(const RecoveredStores& stores) {
   if (restore_.backup() != nullptr && !stores.state.snapshot.has_value())
     return ResumeFromBackup(*restore_.backup(), stores);
   if (database_ == nullptr) return StartingState();
+  // Beside a log, a missing file means that the operator has overruled the verdict.
+  const StateMarks marks = stores.state.log.end.end == Offset(0) ? database_->stored_marks() : StateMarks();
   absl::StatusOr<StartingState> state = database_->Resume(stores);
+  if (state.ok()) soundness_.Inherit(marks);
   ShowDatabase();
   if (state.ok()) ProbeDatabaseLater();
   return state;
@@ -456,7 +459,14 @@ void HostNode::MembersChanged(const Members& members) {
 
 void HostNode::Judged(Offset offset, bool differs, Task done) {
   PostInOrder([this, offset, differs, done = std::move(done)]() mutable {
+    const bool has_differed = soundness_.differs();
     soundness_.Judged(offset, differs);
+    if (!soundness_.has_directory() && (has_differed || soundness_.differs())) {
+      applier_.MarkSnapshots(soundness_.differs());
+      return engine_->TakeSnapshot([done = std::move(done)](const auto& /*taken*/) mutable { std::move(done)(); });
+    }
+    if (database_ != nullptr && has_differed != soundness_.differs() && WhyNotApplied().ok())
+      applier_.SyncDatabase().IgnoreError();
     std::move(done)();
   });
 }
@@ -515,6 +525,8 @@ void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
   const bool replaces_state = is_from_peer && (database_ == nullptr || database_->stored().end < end);
   if (const absl::Status loaded = applier_.Load(snapshot); !loaded.ok()) return Fail(loaded);
   if (replaces_state) soundness_.Replaced(end);
+  if (replaces_state || !soundness_.has_directory()) soundness_.Inherit({.differs = applier_.marks_snapshots()});
+  if (soundness_.has_directory()) applier_.MarkSnapshots(false);
   restore_.Discard();
   engine_->RunOnStrand([this, position = snapshot.position] { engine_->Loaded(position); });
 }

@@ -185,15 +185,18 @@ void SessionTable::ExpireOldest() {
 std::vector<std::string> SessionTable::Encode() const {
   std::vector<std::string> records;
   records.reserve(sessions_.size() + proposals_);
-  for (const auto& [offset, session] : sessions_) {
+  const auto encode = [&records](const Session& session) {
     std::string& out = records.emplace_back();
     AppendLittleEndian(kSessionTag, &out);
     AppendLittleEndian(session.id.epoch.value(), &out);
-    AppendLittleEndian(offset.value(), &out);
+    AppendLittleEndian(session.id.offset.value(), &out);
     AppendLittleEndian(session.last_used.value(), &out);
     AppendLittleEndian(session.settled_below, &out);
     for (const auto& [sequence, response] : session.applied) EncodeApplied(sequence, response, &records);
-  }
+  };
+  // Release 0.5 reads the mark as a session that nobody has, and expires that first.
+  if (is_marked_) encode({.id = {Epoch(0), kNoOffset}, .last_used = kNoOffset});
+  for (const auto& [offset, session] : sessions_) encode(session);
   return records;
 }
 
@@ -213,7 +216,8 @@ absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count) {
       next.last_used = Offset(in.Take<int64_t>());
       next.settled_below = in.Take<uint64_t>();
       is_valid = in.AtEnd() && !sessions_.contains(next.id.offset) && !by_last_use_.contains(next.last_used);
-      if (is_valid) session = Add(std::move(next));
+      is_marked_ |= next.id.offset == kNoOffset;
+      if (is_valid && next.id.offset != kNoOffset) session = Add(std::move(next));
     } else if (tag == kAppliedTag && session != nullptr) {
       const auto sequence = in.Take<uint64_t>();
       Proposed response;

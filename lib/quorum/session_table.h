@@ -54,6 +54,9 @@ class SessionTable {
   absl::Status Load(SnapshotRecords& records, uint64_t count);
 
   [[nodiscard]] size_t sessions() const { return sessions_.size(); }
+  // Whether a snapshot says that its state differs from the majority's (soundness.h).
+  [[nodiscard]] bool is_marked() const { return is_marked_; }
+  void set_marked(bool is_marked) { is_marked_ = is_marked; }
   [[nodiscard]] size_t proposals() const { return proposals_; }
   [[nodiscard]] size_t result_bytes() const { return result_bytes_; }
 
@@ -76,6 +79,7 @@ class SessionTable {
   std::map<Offset, Session*> by_last_use_;    // keyed by Session::last_used
   std::map<Offset, Proposed*> with_results_;  // keyed by base offset, so the oldest is first
   size_t proposals_ = 0;
+  bool is_marked_ = false;
   size_t result_bytes_ = 0;
 };
 

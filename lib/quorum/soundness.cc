@@ -8,6 +8,7 @@
 #include "base/final_error.h"
 #include "base/problem_kinds.h"
 #include "quorate/limits.h"
+#include "quorum/database.h"
 #include "quorum/engine.h"
 #include "storage/layout.h"
 
@@ -25,9 +26,10 @@ bool HasWillingVoter(const EngineContext& context) {
 
 }  // namespace
 
-absl::Status Soundness::Open(Engine* engine) {
+absl::Status Soundness::Open(Engine* engine, Database* database) {
   engine_ = engine;
-  if (files_ == nullptr || directory_.empty()) return absl::OkStatus();
+  database_ = database;
+  if (!has_directory()) return absl::OkStatus();
   const absl::StatusOr<std::string> text =
       storage::ReadFile(files_, storage::JoinPath(directory_, kVerdictFile), 2 * limits::kPeerTextBytesMax);
   if (!text.ok()) return IsMissingFile(text.status()) ? absl::OkStatus() : text.status();
@@ -35,6 +37,13 @@ absl::Status Soundness::Open(Engine* engine) {
   verdict_ = stored_ = {text->substr(0, end), end == std::string::npos ? "" : text->substr(end + 1)};
   Publish();
   return absl::OkStatus();
+}
+
+void Soundness::Inherit(StateMarks marks) {
+  if (marks == StateMarks()) return;
+  if (marks.differs && !differs()) verdict_.difference = "a majority of the voters had another state than this one";
+  if (marks.is_damaged && verdict_.damage.empty()) verdict_.damage = "an earlier run has met damage in this database";
+  Publish();
 }
 
 void Soundness::Judged(Offset offset, bool differs) {
@@ -70,6 +79,8 @@ void Soundness::Replaced(Offset offset) {
 std::string Soundness::Damage() const { return probed_.ok() ? verdict_.damage : std::string(probed_.message()); }
 
 std::string Soundness::HowToOverrule() const {
+  if (!has_directory())
+    return " To use this state nevertheless, restart the node with a checkpoint_directory and files.";
   if (stored_ == Verdict()) return "";
   return absl::StrCat(" To use this state nevertheless, remove ", storage::JoinPath(directory_, kVerdictFile),
                       " and restart the member.");
@@ -87,6 +98,7 @@ void Soundness::Publish() {
   StateFlaw flaw = Damage().empty() ? StateFlaw::kNone : StateFlaw::kDamaged;
   if (!verdict_.difference.empty()) flaw = StateFlaw::kDiffers;
   engine_->SetFlaw(flaw);
+  if (database_ != nullptr) database_->SetMarks({differs(), !verdict_.damage.empty()});
   // The next probe or verdict tries again.
   const absl::Status kept = Store();
   const std::string remark = kept.ok() ? "" : absl::StrCat("; a restart would forget that: ", kept.message());
@@ -102,8 +114,7 @@ void Soundness::Publish() {
 }
 
 absl::Status Soundness::Store() {
-  if (verdict_ == stored_) return absl::OkStatus();
-  if (files_ == nullptr || directory_.empty()) return absl::UnimplementedError("this node has no directory");
+  if (verdict_ == stored_ || !has_directory()) return absl::OkStatus();
   absl::Status status;
   if (verdict_ == Verdict()) {
     status = files_->Remove(storage::JoinPath(directory_, kVerdictFile));

@@ -4,7 +4,7 @@
 // another state. Such a replica votes and passes its log on, because the log is intact. But it leads only as the last
 // resort, and keeps its state from readers, peers and backups (docs/internals/any-member.md).
 //
-// Open runs while the node starts, and the other methods on the apply thread. They block.
+// The methods run while the node starts, or on the apply thread. They block.
 #ifndef QUORATE_QUORUM_SOUNDNESS_H_
 #define QUORATE_QUORUM_SOUNDNESS_H_
 
@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "quorate/file_system.h"
+#include "quorum/database_note.h"
 #include "quorum/engine_context.h"
 
 namespace quorate::quorum {
@@ -20,14 +21,20 @@ namespace quorate::quorum {
 // Its first line says how the state differs, and the rest how it is damaged.
 inline constexpr absl::string_view kVerdictFile = "unsound";
 
+class Database;
 class Engine;
 
 class Soundness {
  public:
-  // The verdict is a file in `directory`. Without a directory, it ends with the process.
+  // The verdict is a file in `directory`. A database's note has it too, in case that directory is lost. Without
+  // a directory, the owner keeps it in the snapshots.
   Soundness(FileSystem* files, std::string directory) : files_(files), directory_(std::move(directory)) {}
 
-  absl::Status Open(Engine* engine);
+  absl::Status Open(Engine* engine, Database* database);  // `database` may be null
+  // Takes over the verdict that the state carries.
+  void Inherit(StateMarks marks);
+  [[nodiscard]] bool has_directory() const { return files_ != nullptr && !directory_.empty(); }
+  [[nodiscard]] bool differs() const { return !verdict_.difference.empty(); }
   // A majority of the voters had another state at `offset`, or this one.
   void Judged(Offset offset, bool differs);
   // Takes the result of Database::Probe.
@@ -52,6 +59,7 @@ class Soundness {
   FileSystem* const files_;
   const std::string directory_;
   Engine* engine_ = nullptr;
+  Database* database_ = nullptr;
   Verdict verdict_;
   Verdict stored_;
   absl::Status probed_;

@@ -11,6 +11,7 @@
 #include "quorate/status.h"
 #include "quorum/checkpoint_stream.h"
 #include "quorum/quorum_cluster.h"
+#include "quorum/strand_watch.h"
 #include "support/catch.h"
 
 namespace quorate::quorum::guards_test {
@@ -40,6 +41,7 @@ class ProbedDatabase final : public DiskStateMachine {
 struct Settings {
   std::map<int, std::unique_ptr<ProbedDatabase>> databases;
   std::map<int, int32_t> versions;
+  std::optional<StrandWatch> own_snapshots;  // with it, a node doesn't recognise its store
 };
 
 // Member 1 leads, and every sum is 1234567.
@@ -55,6 +57,8 @@ class Quorum : public Settings, public QuorumCluster {
     };
     adjust_dependencies = [this, on_disk](Member& member, QuorumDependencies& dependencies) {
       dependencies.files = &member.files;
+      if (own_snapshots.has_value())
+        dependencies.snapshots = std::make_unique<WatchedSnapshots>(std::move(dependencies.snapshots), &*own_snapshots);
       if (!on_disk) return;
       member.database = std::make_unique<testing::simulator::SimulatedDatabase>(member.machine.get(), &member.files,
                                                                                 "/database", [] { return Offset(); });
@@ -126,6 +130,10 @@ class Quorum : public Settings, public QuorumCluster {
 
 TEST_CASE("M-160: an outvoted leader stands back until its state is replaced or agrees", "[quorum]") {
   Quorum cluster(/*on_disk=*/GENERATE(false, true));
+  if (GENERATE(false, true)) {
+    cluster.own_snapshots.emplace();
+    cluster.Restart(1);
+  }
   cluster.Tamper(1, 1);
   cluster.Trim(1);
   cluster.Compare(GENERATE(1, 2));
@@ -174,6 +182,33 @@ TEST_CASE("M-160: an unsound member with the best log passes that on, but its st
   }
   CHECK(cluster.Write(3).ok());
   CHECK(cluster.At(3).machine->sum == (is_trimmed ? 1234578 : 1234577));
+}
+
+TEST_CASE("M-160: a database keeps its verdict when the data directory is lost", "[quorum]") {
+  Quorum cluster(/*on_disk=*/true);
+  const bool differs = GENERATE(false, true);
+  if (differs) {
+    cluster.Tamper(1, 1);
+    cluster.Trim(1);
+    cluster.Compare(2);
+  } else {
+    cluster.databases[1]->damage = absl::DataLossError("a page is torn");
+    cluster.Pass(2);
+    cluster.Trim(1);
+  }
+  cluster.Crash(1);
+  FileSystem* const files = &cluster.At(1).files;
+  const DirectoryIdentity identity{cluster.At(2).node->Describe().cluster_id, NodeId(1), cluster.At(1).key.directory};
+  REQUIRE(RemoveTree(files, "/data").ok());
+  REQUIRE(FormatDirectory(files, "/data", identity).ok());
+  for (int start = 0; start < 2; ++start) {
+    cluster.Restart(1);
+    cluster.CheckStandsBack(1, differs ? "replica_unsound" : "database_unsound");
+  }
+  cluster.Crash(1);
+  REQUIRE(files->Remove("/data/unsound").ok());
+  cluster.Restart(1);
+  CHECK(cluster.Read(1).ok());
 }
 
 TEST_CASE("M-160: only a majority of all voters, at the member's version, makes it unsound", "[quorum]") {
