@@ -21,6 +21,12 @@ constexpr absl::Duration kReplicaBackupMax = absl::Hours(1);
 
 absl::Status RefuseOperator(absl::string_view why) { return MakeKafkaError(wire::kInvalidRequest, why); }
 
+bool HasHungStateMachine(Replica& replica) {
+  const std::optional<QuorumDescription> own = replica.Describe();
+  return own.has_value() &&
+         (own->apply_stalled || std::ranges::count(own->problems, "apply_hangs", &HealthProblem::kind) > 0);
+}
+
 }  // namespace
 
 ReplicaDesk::ReplicaDesk(Plane* plane, const Node* node, const NodeDependencies& dependencies)
@@ -108,19 +114,26 @@ absl::StatusOr<ReplicaDesk::Response> ReplicaDesk::Download(const PartitionId& i
   const absl::StatusOr<Transfer*> transfer = FindOrBegin(request);
   if (!transfer.ok()) return transfer.status();
   std::optional<absl::Status>& prepared = (*transfer)->prepared;
+  const ReplicaPtr replica = plane_->Find(id);
+  // A backup would wait behind the hung call, and hold up those of the other partitions. After the barrier, a long call
+  // may be the backup's own.
+  if ((is_new || (*transfer)->awaits_barrier) && replica != nullptr && HasHungStateMachine(*replica))
+    return RefuseOperator("its state machine hangs");
   if (is_new) {
+    const auto passed = [this, lane = lane_, number = request.transfer](const absl::StatusOr<Offset>& /*barrier*/) {
+      lane->Post([this, number] {
+        if (transfers_.contains(number)) transfers_.at(number).awaits_barrier = false;
+      });
+    };
     const auto done = [this, lane = lane_, number = request.transfer](const absl::StatusOr<BackupInfo>& backup) {
       lane->Post([this, number, status = backup.status()] { transfers_[number].prepared = status; });
     };
     const auto take = [&](QuorumNode& node) {
-      // A backup would wait behind the hung call, and hold up those of the other partitions.
-      const QuorumDescription own = node.Describe();
-      if (own.apply_stalled || std::ranges::count(own.problems, "apply_hangs", &HealthProblem::kind) > 0)
-        return done(RefuseOperator("its state machine hangs"));
+      node.ReadBarrier(kTransferIdleMax, passed);
       node.Backup(FolderOf(request.transfer), kReplicaBackupMax, done);
     };
-    const ReplicaPtr replica = plane_->Find(id);
     if (replica == nullptr || !replica->Use(take)) return RefuseOperator("this instance has no open replica");
+    (*transfer)->awaits_barrier = true;
     prepared.reset();
   }
   Response response;

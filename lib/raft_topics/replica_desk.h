@@ -38,6 +38,7 @@ class ReplicaDesk {
   struct Transfer {
     Instant used_at = {};
     std::optional<absl::Status> prepared = absl::OkStatus();  // nullopt while the replica writes its backup
+    bool awaits_barrier = false;
   };
 
   void Dispatch(const Request& request, Respond respond);
