@@ -8,6 +8,7 @@
 #include "controller/errors.h"
 #include "controller/registry.h"
 #include "metadata/hosting.h"
+#include "metadata/raft_founders.h"
 #include "metadata/raft_groups.h"
 #include "quorate/status.h"
 
@@ -37,6 +38,9 @@ metadata::RaftGroupRecord NewRaftGroup(const PartitionId& id, const ReplicaList&
   metadata::RaftGroupRecord group{.id = id, .recovery_epoch = metadata::LastRecovery(image).leader_epoch};
   for (const NodeId node : replicas)
     group.founders.push_back({node, *metadata::RaftDiskIn(image.FindBroker(node)->features)});
+  if (replicas.size() > 1 && image.quorate_version() >= metadata::kQuorateVersionLateFounders) {
+    for (const NodeId node : replicas) group.founders.push_back(metadata::YetToBegin(node));
+  }
   return group;
 }
 
@@ -80,8 +84,9 @@ absl::StatusOr<wire::ReportGroupsResponse> ReportGroups(const wire::ReportGroups
     if (changed.size() == config.slice_records) break;
     const PartitionId id{TopicId(group.topic_id), group.partition};
     const std::optional<PartitionInfo> current = image.FindPartition(id.topic, id.partition);
+    const bool begins = group.voters.empty() && !group.in_sync.empty();
     // A delayed report could otherwise end a reassignment of which its sender knew nothing.
-    if (!current.has_value() || current->partition_epoch != group.partition_epoch) continue;
+    if (!current.has_value() || (!begins && current->partition_epoch != group.partition_epoch)) continue;
     const metadata::GroupReport report{id, Epoch(group.epoch), ReplicaList(group.voters.begin(), group.voters.end()),
                                        ReplicaList(group.in_sync.begin(), group.in_sync.end())};
     std::optional<metadata::ReportedChange> change = metadata::ChangeByReport(image, sender, report);

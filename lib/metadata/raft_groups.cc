@@ -5,13 +5,10 @@
 #include <utility>
 
 #include "metadata/placement_section.h"
+#include "metadata/raft_founders.h"
 
 namespace quorate::metadata {
 namespace {
-
-// Older controllers keep the founders as they are, and a leader would report to them without end.
-constexpr int16_t kQuorateVersionBegunFounders = 12;
-constexpr DirectoryId kBegunFounder{Uuid(0, 1)};  // no disk has this id
 
 bool ListsNode(const ReplicaList& nodes, NodeId node) { return std::ranges::find(nodes, node) != nodes.end(); }
 
@@ -83,6 +80,11 @@ std::optional<ReportedChange> ChangeByReport(const MetadataImage& image, NodeId 
   const RaftGroupRecord* const known = FindRaftGroup(image, report.id);
   if (known == nullptr) return std::nullopt;
   const PartitionInfo before = *image.FindPartition(report.id.topic, report.id.partition);
+  if (report.voters.empty() && !report.in_sync.empty()) {
+    RaftGroupRecord begun = *known;
+    if (std::erase(begun.founders, YetToBegin(reporter)) == 0) return std::nullopt;
+    return ReportedChange{ChangeBetween(report.id, before, before), std::move(begun)};
+  }
   if (report.voters.empty()) {
     if (before.leader != reporter) return std::nullopt;
     return ReportedChange{{report.id, ReplicaList(), kNoNode, {}, {}}, std::nullopt};
@@ -110,11 +112,6 @@ std::optional<ReportedChange> ChangeByReport(const MetadataImage& image, NodeId 
   for (const NodeId node : after.replicas) {
     const bool is_in_sync = node == reporter || (ListsNode(report.in_sync, node) && ListsNode(group.voters, node));
     if (is_in_sync && IsActiveNode(image, node)) after.isr.push_back(node);
-  }
-  // M-204: an older copy of a founder's disk must not pass for a founder that has yet to begin.
-  for (Founder& founder : group.founders) {
-    const bool has_begun = ListsNode(after.isr, founder.node) && !founder.directory.is_zero();
-    if (has_begun && image.quorate_version() >= kQuorateVersionBegunFounders) founder.directory = kBegunFounder;
   }
   if (after == before && group == *known) return std::nullopt;
   ReportedChange change{ChangeBetween(report.id, before, after), std::nullopt};

@@ -40,7 +40,8 @@ ReplicaList StayingReplicas(const PartitionInfo& partition);
 // confirmation, and a report that has replaced the restored assignment.
 bool IsAssignmentInForce(const MetadataImage& image, const PartitionId& id);
 
-// What a node knows of its replica's group. A node that doesn't lead leaves the lists empty.
+// What a node knows of its replica's group. A node that doesn't lead leaves the lists empty. A founder that is about
+// to begin names no voters, and itself as in sync (raft_founders.h).
 struct GroupReport {
   PartitionId id = {};
   Epoch epoch = Epoch(0);

@@ -540,11 +540,14 @@ absl::StatusOr<Record> FromProto(const v1::RaftGroupRecord& from) {
   if (from.epoch() < 0 || from.founders_size() != from.directories_size()) return Malformed("an impossible Raft group");
   RaftGroupRecord record{
       {TopicId(Take(from.topic_id())), from.partition()}, {}, Epoch(from.epoch()), {}, from.recovery_epoch()};
-  ReplicaList nodes;
-  if (absl::Status s = TakeReplicas(from.founders(), &nodes); !s.ok()) return s;
+  // A founder has up to two entries (raft_founders.h).
+  if (from.founders_size() > static_cast<int>(2 * limits::kReplicasMax)) return Malformed("too many founders");
   if (absl::Status s = TakeReplicas(from.voters(), &record.voters); !s.ok()) return s;
-  for (const v1::UuidValue& directory : from.directories())
-    record.founders.push_back({nodes[record.founders.size()], DirectoryId(Take(directory))});
+  for (int i = 0; i < from.founders_size(); ++i) {
+    NodeId node;
+    if (absl::Status s = TakeNode(from.founders(i), &node); !s.ok()) return s;
+    record.founders.push_back({node, DirectoryId(Take(from.directories(i)))});
+  }
   return record;
 }
 

@@ -268,7 +268,7 @@ struct Founder {
 // in one batch with a record that creates or changes the partition, so that deltas name it.
 struct RaftGroupRecord {
   PartitionId id;
-  std::vector<Founder> founders = {};  // ChangeByReport replaces the disk of one that has begun
+  std::vector<Founder> founders = {};  // read them through raft_founders.h
   // Of the newest report.
   Epoch epoch = Epoch(0);
   ReplicaList voters = {};     // ascending; empty until the first report

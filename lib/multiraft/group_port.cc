@@ -71,10 +71,11 @@ class GroupPort::Face final : public Transport {
   const std::shared_ptr<GroupPort> port_;
 };
 
-GroupPort::GroupPort(Ports* ports, ClusterId group, uint32_t generation)
+GroupPort::GroupPort(Ports* ports, ClusterId group, uint32_t generation, quorum::Assurances assurances)
     : ports_(*ports),
       group_(group),
       generation_(generation),
+      assurances_(assurances),
       strand_(ports->relief, nullptr, nullptr, [this] { return shared_from_this(); }) {}
 
 std::unique_ptr<Transport> GroupPort::MakeTransport(std::shared_ptr<void> host) {

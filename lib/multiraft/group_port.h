@@ -72,7 +72,7 @@ class Ports {
 
 class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_this<GroupPort> {
  public:
-  GroupPort(Ports* ports, ClusterId group, uint32_t generation);
+  GroupPort(Ports* ports, ClusterId group, uint32_t generation, quorum::Assurances assurances);
 
   // The transport for the engine. It keeps `host` alive, which owns `ports`.
   std::unique_ptr<Transport> MakeTransport(std::shared_ptr<void> host);
@@ -104,6 +104,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   // ---- Tenancy ----
   void Attach(quorum::Engine* engine) override { engine_ = engine; }
   [[nodiscard]] QuorumOwner owner() const override { return ports_.owner; }
+  [[nodiscard]] quorum::Assurances assurances() const override { return assurances_; }
   void Update(const Report& report) override;
   absl::Status AdmitProposal(size_t bytes, size_t pending) override;
   [[nodiscard]] bool is_short_of_memory() const override { return ports_.memory->is_short(); }
@@ -158,6 +159,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   Ports& ports_;
   const ClusterId group_;
   const uint32_t generation_;
+  const quorum::Assurances assurances_;
   TransportIdentity identity_;  // set by Start
   std::atomic<bool> leads_{false};
   std::atomic<int16_t> level_{kQuorumLevelMin};

@@ -244,7 +244,8 @@ absl::Status Host::CompleteOptions(const Definition& definition, QuorumOptions* 
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::unique_ptr<QuorumNode>> Host::OpenGroup(QuorumOptions options, GroupDependencies& dependencies) {
+absl::StatusOr<std::unique_ptr<QuorumNode>> Host::OpenGroup(QuorumOptions options, GroupDependencies& dependencies,
+                                                            quorum::Assurances assurances) {
   const ClusterId group = options.cluster_id;
   absl::StatusOr<GroupCatalog::Stores> stores = catalog_.TakeStores(group);
   if (!stores.ok()) return stores.status();
@@ -253,7 +254,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> Host::OpenGroup(QuorumOptions option
   if (dependencies.disk_state_machine != nullptr && dependencies.checkpoint_directory.empty()) {
     dependencies.checkpoint_directory = storage::JoinPath(stores->folder, "checkpoints");
   }
-  const auto port = std::make_shared<GroupPort>(&ports_, group, stores->definition.generation);
+  const auto port = std::make_shared<GroupPort>(&ports_, group, stores->definition.generation, assurances);
   QuorumDependencies parts{.log = std::move(stores->log),
                            .election_state = std::move(stores->votes),
                            .snapshots = std::move(stores->snapshots),

@@ -141,8 +141,6 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.keeps_history =
       context_.dependencies.election_state->keeps_standing() && context_.dependencies.transport->carries_standing();
   config.founding = context_.options.founding;
-  // A host lets a majority found exactly if the replica is named by its disk (M-200).
-  config.has_one_life = context_.tenancy != nullptr && config.founding == Founding::kMajority;
   config.observers_keep_data = observers_keep_data_;
   config.offers_on_demand = context_.checkpoints != nullptr;
   config.state_precedes_log = context_.starting_state.precedes_log;
@@ -151,6 +149,8 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.has_surviving_state = context_.starting_state.position.end > Offset(0);
   config.links_are_monitored = context_.tenancy != nullptr;
   if (Tenancy* const tenancy = context_.tenancy) {
+    config.has_one_life = tenancy->assurances().has_one_life;
+    config.leads_until = tenancy->assurances().leads_until;
     config.time_lost = [tenancy] { return tenancy->time_lost(); };
     config.push_room = [tenancy](NodeId peer) { return tenancy->PushRoom(peer); };
     config.is_host_down = [tenancy](NodeId peer) { return tenancy->IsHostDown(peer); };

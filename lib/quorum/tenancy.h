@@ -24,6 +24,12 @@ namespace quorate::quorum {
 class Engine;
 struct QuorumMetrics;
 
+// What a host's owner knows of a replica, and its stores can't show. CoreConfig explains the fields.
+struct Assurances {
+  bool has_one_life = false;
+  Offset leads_until = {};
+};
+
 class Tenancy {
  public:
   struct Report {
@@ -44,6 +50,7 @@ class Tenancy {
   // The host may call `engine` until the engine has stopped its transport.
   virtual void Attach(Engine* engine) = 0;
   [[nodiscard]] virtual QuorumOwner owner() const = 0;  // any thread may call it
+  [[nodiscard]] virtual Assurances assurances() const = 0;
   virtual void Update(const Report& report) = 0;
   // `pending` is the size of the group's other uncommitted proposals. Fails with kOverloaded.
   virtual absl::Status AdmitProposal(size_t bytes, size_t pending) = 0;

@@ -33,11 +33,11 @@ bool Candidacy::MayLead() const {
 bool Candidacy::HasStanding() const {
   if (!state_.stored.blank) return !state_.stored.superseded;
   if (state_.log_is_empty()) return state_.may_found;
-  return state_.voters_in_force().size() > 1 || !state_.MayHaveLostDisk(state_.standing());
+  return state_.voters_in_force().size() > 1 || state_.passes_log_on() || !state_.MayHaveLostDisk(state_.standing());
 }
 
 bool Candidacy::CountsInQuorum() const {
-  if (state_.is_voter()) return true;
+  if (state_.is_voter() || state_.passes_log_on()) return true;
   // This replica isn't in the newest voter set, but its removal may still be uncommitted. This replica may be the only
   // one that has the record of the removal, and must then lead to commit that record (Raft thesis, section 4.2.2). So
   // until the removal is committed, this replica may campaign and lead. It doesn't count itself in majorities (M-07).

@@ -34,8 +34,9 @@ CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Ra
 Standing CoreState::standing() const {
   // M-91. This isn't stored, so it ends when the operator moves the database away.
   const bool forbids_founding = (config.has_surviving_state && log_is_empty()) || (config.backup != 0 && !is_bound());
+  const HistoryId founding = stored.blank && !late_founding.is_zero() ? late_founding : stored.founding;
   return {.history = history(),
-          .founding = is_restoring() ? MarkOfBackup(config.backup) : stored.founding,
+          .founding = is_restoring() ? MarkOfBackup(config.backup) : founding,
           .initial_voters = initial_voters_digest,
           .bound = is_bound(),
           .has_data = log.has_data(),

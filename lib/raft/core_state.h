@@ -81,6 +81,7 @@ struct CoreState {
   // ---- The voters ----
   const VoterSet& voters_in_force() const { return log.voters(); }
   bool is_voter() const { return voters_in_force().Contains(config.self); }
+  bool passes_log_on() const { return high_watermark < config.leads_until && !is_voter(); }  // M-205
   bool HasListedMajority() const { return voters_in_force().size() >= MajorityOf(config.initial_voters.size()); }
   const std::vector<Voter>* committed_voters() const;
   std::vector<ReplicaKey> OtherVoters() const;
@@ -127,7 +128,9 @@ struct CoreState {
   ReplicaKey voted_for;
   Offset high_watermark;
   LostRecords lost_records;
-  StoredStanding stored;   // all false and zero unless config.keeps_history
+  StoredStanding stored;  // all false and zero unless config.keeps_history
+  // M-204. It stands in for stored.founding, and ends with the process, so that no copy of the disk has it.
+  HistoryId late_founding;
   bool may_found = false;  // FoundingSurvey's verdict
   // The directories that answered the survey, if config.links_are_monitored. The first record names them, which saves
   // each of a host's many groups one voter change per voter.

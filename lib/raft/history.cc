@@ -152,6 +152,7 @@ bool History::IsFounding() const {
 
 void History::Campaigns() {
   if (!state_.stored.blank || !state_.log_is_empty()) return;
+  state_.late_founding = {};
   state_.stored.founding = DrawHistoryId(HistoryOrigin::kFounded, state_.random);
   if (state_.is_restoring()) {
     state_.stored.founding = RestoredFrom(state_.config.backup, state_.stored.founding);
@@ -191,13 +192,12 @@ void History::WitnessFounding(const Message& message) {
 void History::ClaimOneLife(const Standing& peer) {
   const bool has_had_records = !state_.stored.history.is_zero() || state_.lost_records.lost_end().has_value();
   if (has_had_records || peer.history.is_zero() || state_.is_restoring() || state_.As<Candidate>() != nullptr) return;
-  StoredStanding next = state_.stored;
-  next.founding = peer.history;
-  Store(next);
+  state_.late_founding = peer.history;
 }
 
 void History::VotedFor(const Message& message, const LogPosition& candidate_end) {
   if (!state_.stored.blank || candidate_end.end > Offset(0) || !message.standing.has_value()) return;
+  state_.late_founding = {};
   state_.stored.founding = message.standing->founding;
 }
 
@@ -289,6 +289,7 @@ bool History::HasFutileFounding(const Message& message) const {
 void History::DropLog() {
   StoredStanding next{.blank = true, .heard_of_history = state_.stored.heard_of_history};
   if (state_.stored.founding != state_.history()) next.founding = state_.stored.founding;
+  state_.late_founding = {};
   std::erase_if(witnessed_, [&](const auto& each) { return each.second == state_.history(); });
   state_.outbox.WithdrawFetches();
   state_.log.TruncateTo(Offset(0));

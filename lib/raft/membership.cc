@@ -158,7 +158,7 @@ void Membership::StepVoterChange(Leader& role) {
         break;
     }
   }
-  if (!state_.is_voter() && state_.committed_voters() == nullptr) {
+  if (!state_.is_voter() && state_.committed_voters() == nullptr && !state_.passes_log_on()) {
     // M-35: it led until the set without it was committed by that set. Not a moment longer.
     QUORATE_MARK("C-14");
     return roles_.BecomeResigned(role, /*requested=*/true);

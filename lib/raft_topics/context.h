@@ -7,6 +7,7 @@
 #define QUORATE_RAFT_TOPICS_CONTEXT_H_
 
 #include <memory>
+#include <set>
 #include <string>
 
 #include "multiraft/host.h"
@@ -32,6 +33,7 @@ struct Context {
   MetadataImagePtr image = MetadataImage::Empty();
   BrokerEpoch epoch = kNoBrokerEpoch;
   Known known = {};
+  std::set<PartitionId> first_lives = {};  // M-204: this process is the first to have these founders' replicas
   bool is_stopped = false;
 
   // The image has this process's registration, so it is newer than all that earlier processes have acted on.

@@ -17,7 +17,7 @@ namespace quorate::raft_topics {
 
 CallContext CallAsNode(Clock& clock);
 
-// The controller ignores each report whose partition has changed since `image`.
+// The controller ignores each report whose partition has changed since `image`, except a founder's beginning.
 void SendReports(const Context& context, const MetadataImage& image, const std::vector<metadata::GroupReport>& reports,
                  std::function<void(bool ok)> done);
 

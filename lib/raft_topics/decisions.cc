@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "metadata/raft_founders.h"
 #include "metadata/raft_groups.h"
 #include "quorum/voter_plan.h"
 #include "raft/epoch_gaps.h"
@@ -35,7 +36,7 @@ std::optional<multiraft::Definition> FirstReplica(const MetadataImage& image, co
   if (group == nullptr || has_mark || image.has_unconfirmed_recovery()) return std::nullopt;
   if (!image.FindPartition(id.topic, id.partition)->HasReplica(self.id)) return std::nullopt;
   std::vector<Voter> founders;
-  for (const metadata::Founder& founder : group->founders) founders.push_back({{founder.node, founder.directory}});
+  for (const metadata::Founder& founder : FoundersOf(*group)) founders.push_back({{founder.node, founder.directory}});
   if (std::ranges::count(founders, self, &Voter::key) == 0) return std::nullopt;
   using Origin = multiraft::Definition::Origin;
   // The others have founded the group, and this disk only takes its seat.

@@ -11,11 +11,13 @@
 #include "absl/strings/str_join.h"
 #include "base/send_scope.h"
 #include "metadata/hosting.h"
+#include "metadata/raft_founders.h"
 #include "multiraft/host_threads.h"
 #include "multiraft/queued_log_sink.h"
 #include "quorate/system.h"
 #include "quorum/guarded.h"
 #include "raft_topics/context.h"
+#include "raft_topics/controller_calls.h"
 #include "raft_topics/decisions.h"
 #include "raft_topics/plane_health.h"
 #include "raft_topics/reconciler.h"
@@ -30,6 +32,7 @@ constexpr int16_t kFirstLevelOfTopics = 3;  // the quorum level of the first rel
 constexpr size_t kWorkerThreads = 2;
 constexpr absl::Duration kPlaneTick = absl::Milliseconds(100);
 constexpr uint64_t kTicksPerUpkeep = 5;
+constexpr size_t kBeginningsPerReport = 500;
 // A group that no other voter can lead must not hold a shutdown up.
 constexpr absl::Duration kDrainStallMax = absl::Seconds(2);
 constexpr std::chrono::seconds kLastWriteMax{30};
@@ -172,6 +175,8 @@ class HostedPlane final : public Plane {
   void Adopt(Known known);
   void Save();
   void Found(const PartitionId& id);
+  [[nodiscard]] bool HasYetToBegin(const PartitionId& id) const;
+  void ReportBeginnings();
   void AddAddresses(std::vector<Voter>* founders) const;
   void CheckDrains();
 
@@ -184,7 +189,9 @@ class HostedPlane final : public Plane {
 
   Known saved_;
   std::set<TopicId> deleted_;        // known topics whose deletion this process has applied
-  std::set<PartitionId> unfounded_;  // these wait for their backups, or for room in the host
+  std::set<PartitionId> unfounded_;  // these wait for their backups, the controller, or room in the host
+  std::set<PartitionId> beginning_;  // the controller has yet to hear of these
+  bool is_reporting_ = false;
   std::vector<Draining> drains_;
   bool yields_ = false;
   std::future<void> flushed_;
@@ -313,6 +320,7 @@ void HostedPlane::Tick(uint64_t number) {
   };
   if (context_.is_current() && std::ranges::any_of(context_.known.topics, is_given_up)) Learn();
   for (const PartitionId& id : std::exchange(unfounded_, {})) Found(id);
+  ReportBeginnings();
 }
 
 // ---- The metadata ----
@@ -343,6 +351,7 @@ void HostedPlane::Apply(const MetadataImagePtr& image, const MetadataDelta& delt
     replicas_.Review(GroupOf(id));
     reconciler_.Touch(id);
   }
+  ReportBeginnings();
 }
 
 void HostedPlane::ReadAll() {
@@ -357,6 +366,7 @@ void HostedPlane::ReadAll() {
     }
   }
   replicas_.ReviewAll();
+  ReportBeginnings();
 }
 
 // Returns true if the topics have changed.
@@ -382,6 +392,7 @@ bool HostedPlane::Learn() {
     }
     return true;
   });
+  std::erase_if(context_.first_lives, [&](const PartitionId& id) { return !image.FindTopic(id.topic).has_value(); });
   const bool has_news = next.topics != context_.known.topics;
   Adopt(std::move(next));
   knows_hosts_ = true;
@@ -419,6 +430,11 @@ void HostedPlane::Found(const PartitionId& id) {
   multiraft::GroupCatalog& catalog = host_->catalog();
   std::optional<multiraft::Definition> first =
       FirstReplica(*context_.image, id, {context_.self, disk_}, catalog.Find(group).has_value());
+  // Recovered metadata may have forgotten that this founder has begun.
+  if (HasYetToBegin(id) && catalog.Find(group).has_value()) {
+    unfounded_.insert(id);
+    beginning_.insert(id);
+  }
   if (!first.has_value()) return;
   unfounded_.insert(id);
   const ConfigMap& configs = context_.image->TopicConfigs(id.topic);
@@ -431,9 +447,36 @@ void HostedPlane::Found(const PartitionId& id) {
            replicas_.Stores(topic);
   };
   if (!first->voters.empty() && std::ranges::any_of(context_.known.topics, is_hidden)) return;
+  // M-204: no earlier process has had this replica, and no later one will think so.
+  if (HasYetToBegin(id)) {
+    context_.first_lives.insert(id);
+    beginning_.insert(id);
+    return;
+  }
   AddAddresses(&first->voters);
   // The watcher hears of the replica once it is durable.
   catalog.Create({group}, *first, [](const absl::Status& /*result*/) {});
+}
+
+bool HostedPlane::HasYetToBegin(const PartitionId& id) const {
+  const metadata::RaftGroupRecord* const record = metadata::FindRaftGroup(*context_.image, id);
+  return record != nullptr && metadata::HasYetToBegin(*record, context_.self);
+}
+
+// The upkeep repeats what has had no effect.
+void HostedPlane::ReportBeginnings() {
+  if (is_reporting_ || context_.is_stopped || !context_.is_current()) return;
+  std::vector<metadata::GroupReport> reports;
+  while (!beginning_.empty() && reports.size() < kBeginningsPerReport) {
+    const PartitionId id = beginning_.extract(beginning_.begin()).value();
+    if (HasYetToBegin(id)) reports.push_back({.id = id, .in_sync = {context_.self}});
+  }
+  if (reports.empty()) return;
+  is_reporting_ = true;
+  SendReports(context_, *context_.image, reports, [this](bool ok) {
+    is_reporting_ = false;
+    if (ok) ReportBeginnings();
+  });
 }
 
 // A founder may have left the cluster, and another may have its address. It still counts toward the majority.

@@ -30,6 +30,11 @@ const metadata::RaftGroupRecord* RecordOfGroup(const Context& context, const Clu
   return metadata::FindRaftGroup(*context.image, *PartitionOf(group, topic->id, topic->partitions));
 }
 
+bool FollowsRunningLeader(const Context& context, const QuorumDescription& own) {
+  return own.leader != kNoNode && own.leader != context.self &&
+         context.host->catalog().LogEndOf(own.cluster_id).epoch == own.epoch;
+}
+
 bool NamesFounder(const metadata::RaftGroupRecord* record, const ReplicaKey& disk) {
   return record != nullptr && std::ranges::count(record->founders, metadata::Founder{disk.id, disk.directory}) > 0;
 }
@@ -78,6 +83,11 @@ void RecoveryMarks::Close() {
 bool RecoveryMarks::Has(const ClusterId& group) const {
   const MutexLock lock(mutex_);
   return covers_all_ || marked_.contains(group);
+}
+
+Mark RecoveryMarks::Of(const ClusterId& group) const {
+  if (!Has(group)) return Mark::kNone;
+  return best_observers_.contains(group) ? Mark::kPassesLogOn : Mark::kWaits;
 }
 
 bool RecoveryMarks::covers_all() const {
@@ -135,24 +145,32 @@ void RecoveryMarks::Save() {
 void RecoveryMarks::Tick() {
   if (!context_.is_current() || is_syncing_) return;
   problem_.reset();
-  std::vector<ClusterId> cleared;
+  std::vector<ClusterId> cleared, best;
   for (const ClusterId& group : Narrow()) {
     const KnownTopic* const topic = context_.known.TopicOf(group);
     const std::shared_ptr<multiraft::GroupPort> port = context_.host->FindPort(group);
     const std::optional<QuorumDescription> own = port == nullptr ? std::nullopt : port->Describe();
     if (topic == nullptr || !own.has_value() || !own->fault.ok() || !own->damage.empty()) continue;
     const std::optional<Obstacle> obstacle = FindObstacle(*topic, *own);
-    obstacle.has_value() ? Report(*topic, group, *obstacle) : cleared.push_back(group);
+    if (obstacle.has_value()) {
+      Report(*topic, group, *obstacle);
+    } else if (own->is_voter || own->log_end == Offset(0) || FollowsRunningLeader(context_, *own)) {
+      cleared.push_back(group);
+    } else if (!best_observers_.contains(group)) {
+      best.push_back(group);
+    }
   }
   Save();
   problem_.has_value() ? AskPeers() : client_.reset();
-  if (cleared.empty()) return;
+  if (cleared.empty() && best.empty()) return;
   is_syncing_ = true;
-  context_.host->catalog().Sync([this, cleared, lane = context_.lane](const absl::Status& synced) {
-    lane->Post([this, cleared, is_durable = synced.ok()] {
+  context_.host->catalog().Sync([this, cleared, best, lane = context_.lane](const absl::Status& synced) {
+    lane->Post([this, cleared, best, is_durable = synced.ok()] {
       is_syncing_ = false;
       if (!is_durable || context_.is_stopped) return;
       for (const ClusterId& group : cleared) Clear(group);
+      best_observers_.insert(best.begin(), best.end());
+      for (const ClusterId& group : best) on_cleared_(group);
       Save();
     });
   });
@@ -210,7 +228,7 @@ std::set<NodeId> RecoveryMarks::Awaited(const KnownTopic& topic, const QuorumDes
 std::optional<RecoveryMarks::Obstacle> RecoveryMarks::FindObstacle(const KnownTopic& topic,
                                                                    const QuorumDescription& own) const {
   const LogPosition end = context_.host->catalog().LogEndOf(own.cluster_id);
-  if (own.leader != kNoNode && end.epoch == own.epoch) return std::nullopt;
+  if (FollowsRunningLeader(context_, own)) return std::nullopt;
   std::optional<Obstacle> obstacle;
   LogPosition best = end;
   for (const NodeId node : Awaited(topic, own)) {

@@ -4,12 +4,14 @@
 // docs/internals/raft-topics.md has the argument).
 //
 // The offline recovery marks all replicas in a directory. A marked replica votes and follows, but never campaigns. It
-// loses the mark once no instance has a better log, or once it has a record of a running leader's epoch.
+// loses the mark once no instance has a better log, or once it has a record of a running leader's epoch. An observer
+// with the best log leads until the voters have that log, and keeps its mark until one of them leads.
 //
 // Any thread may call Has. Call the other methods on the plane's lane.
 #ifndef QUORATE_RAFT_TOPICS_RECOVERY_MARKS_H_
 #define QUORATE_RAFT_TOPICS_RECOVERY_MARKS_H_
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -27,9 +29,11 @@ inline constexpr char kLogEndsMethod[] = "/quorate.v1.Groups/LogEnds";
 absl::StatusOr<std::string> AnswerLogEnds(multiraft::Host* host, const ClusterId& cluster, NodeId self,
                                           absl::string_view request);
 
+enum class Mark : uint8_t { kNone, kWaits, kPassesLogOn };
+
 class RecoveryMarks {
  public:
-  // `on_cleared` runs when a group has lost its mark.
+  // `on_cleared` runs when a group has lost its mark, or may pass its log on.
   RecoveryMarks(const Context* context, std::function<void(const ClusterId&)> on_cleared)
       : context_(*context), on_cleared_(std::move(on_cleared)) {}
 
@@ -37,6 +41,7 @@ class RecoveryMarks {
   void Close();
 
   [[nodiscard]] bool Has(const ClusterId& group) const;
+  [[nodiscard]] Mark Of(const ClusterId& group) const;
   // From a recovery until the first Tick with current metadata.
   [[nodiscard]] bool covers_all() const;
   [[nodiscard]] const std::optional<HealthProblem>& problem() const { return problem_; }
@@ -72,6 +77,7 @@ class RecoveryMarks {
   std::unique_ptr<RpcClient> client_;  // only while there is something to compare
   std::map<NodeId, Peer> peers_;
   std::optional<HealthProblem> problem_;
+  std::set<ClusterId> best_observers_;
   bool is_saved_ = true;
   bool is_syncing_ = false;
 

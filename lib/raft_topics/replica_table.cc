@@ -33,6 +33,13 @@ bool IsOfHiddenTopic(const Known& known, const ClusterId& group) {
   return topic != nullptr && topic->state == KnownTopic::State::kHidden;
 }
 
+// By a report since the last recovery.
+bool IsLedElsewhere(const MetadataImage& image, const PartitionId& id, NodeId self) {
+  if (!metadata::IsAssignmentInForce(image, id)) return false;
+  const NodeId leader = image.FindPartition(id.topic, id.partition)->leader;
+  return leader != kNoNode && leader != self;
+}
+
 std::string ParentOf(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
 absl::Status TableStopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node is stopping"); }
@@ -103,13 +110,15 @@ void ReplicaTable::OnEvent(const GroupEvent& event, const DirectoryId& life) {
 Fate ReplicaTable::Judge(const ClusterId& group, Slot& slot, const DirectoryId& life) {
   const KnownTopic* const topic = context_.known.TopicOf(group);
   if (topic != nullptr) slot.info = {topic->name, *PartitionOf(group, topic->id, topic->partitions), context_.self};
+  // M-205: the voters that have taken over from a removed replica may have returned as older copies, or not at all.
+  const bool may_be_best = marks_.Has(group) && !IsLedElsewhere(*context_.image, slot.info.id, context_.self);
   const Fate fate = FateOf(*context_.image, context_.is_current(),
                            {.node = context_.self,
                             .topic = topic,
                             .id = slot.info.id,
                             .reach = context_.host->catalog().Reach(group),
                             .age = context_.clock->Now() - slot.since,
-                            .is_removed = slot.removed == life,
+                            .is_removed = slot.removed == life && !may_be_best,
                             .has_failed = !slot.is_open && !slot.failure.ok() && slot.failures >= kFailuresOfStray});
   slot.is_given_up = slot.is_given_up && fate == Fate::kStray;
   return slot.is_given_up ? Fate::kDelete : fate;
@@ -128,7 +137,7 @@ void ReplicaTable::Review(const ClusterId& group) {
   }
   const Fate before = std::exchange(slot.fate, Judge(group, slot, stored->directory));
   if (slot.is_open) {
-    const bool must_reopen = slot.has_halted || slot.recovery.has_value() || slot.was_marked != marks_.Has(group);
+    const bool must_reopen = slot.has_halted || slot.recovery.has_value() || slot.mark != marks_.Of(group);
     if (slot.fate == Fate::kOpen && !must_reopen) return;
     return Run(group, slot, [this, id = slot.info.id](Done done) {
       Close(id);
@@ -140,9 +149,12 @@ void ReplicaTable::Review(const ClusterId& group) {
   if (slot.fate == Fate::kOpen) {
     const std::string folder = catalog.FolderOf(group, stored->directory);
     slot.has_halted = false;
-    slot.was_marked = marks_.Has(group);
-    return Run(group, slot, [this, info = slot.info, folder, is_marked = slot.was_marked](Done done) {
-      std::move(done)(Open(info, folder, is_marked));
+    slot.mark = marks_.Of(group);
+    quorum::Assurances assurances;
+    assurances.has_one_life = stored->directory == context_.host->disk() && context_.first_lives.contains(slot.info.id);
+    if (slot.mark == Mark::kPassesLogOn) assurances.leads_until = catalog.LogEndOf(group).end + 1;
+    return Run(group, slot, [this, info = slot.info, folder, mark = slot.mark, assurances](Done done) {
+      std::move(done)(Open(info, folder, mark != Mark::kWaits, assurances));
     });
   }
   const bool keeps = slot.fate == Fate::kSetAside;
@@ -287,7 +299,8 @@ void ReplicaTable::Fail(Slot& slot, const absl::Status& cause) {
                                               cause.message(), "\""));
 }
 
-absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder, bool is_marked) {
+absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder, bool may_campaign,
+                                quorum::Assurances assurances) {
   if (const MutexLock lock(mutex_); is_closing_) return TableStopped();
   const auto declared = context_.options.topics.find(info.topic);
   if (declared == context_.options.topics.end())
@@ -307,7 +320,7 @@ absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder, boo
   });
   if (!status.ok()) return status;
 
-  options.may_vote = !is_marked;  // it still grants votes (M-06), but doesn't campaign
+  options.may_vote = may_campaign;  // it grants votes either way (M-06)
   const ClusterId group = options.cluster_id = GroupOf(info.id);
   GroupDependencies dependencies{.disk_state_machine = DiskStateMachineCast::From(*made.machine)};
   if (dependencies.disk_state_machine == nullptr) {
@@ -321,7 +334,8 @@ absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder, boo
   dependencies.on_fault = [this, group](const absl::Status& cause) {
     context_.lane->Post([this, group, cause] { OnHalted(group, cause); });
   };
-  absl::StatusOr<std::unique_ptr<QuorumNode>> node = context_.host->OpenGroup(std::move(options), dependencies);
+  absl::StatusOr<std::unique_ptr<QuorumNode>> node =
+      context_.host->OpenGroup(std::move(options), dependencies, assurances);
   if (!node.ok()) return node.status();
   QuorumNode& opened = **node;
   const auto replica = std::make_shared<Replica>(std::move(info), std::move(made), *std::move(node));

@@ -69,7 +69,7 @@ class ReplicaTable {
     Instant changed_at = {};  // a job began or ended
     bool is_open = false;
     bool has_halted = false;
-    bool was_marked = false;   // when it was opened
+    Mark mark = Mark::kNone;   // when it was opened
     bool awaits_lead = false;  // after its recovery
     DirectoryId removed = {};  // the life of the replica that its group has removed
     bool is_given_up = false;  // the operator lets this stray go
@@ -95,7 +95,7 @@ class ReplicaTable {
   void RenewProblems();
 
   // On a worker.
-  absl::Status Open(ReplicaInfo info, const std::string& folder, bool is_marked);
+  absl::Status Open(ReplicaInfo info, const std::string& folder, bool may_campaign, quorum::Assurances assurances);
   void Close(const PartitionId& id);
   absl::Status SetAside(const ClusterId& group) const;
 

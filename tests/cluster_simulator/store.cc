@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/raft_founders.h"
 #include "metadata/raft_groups.h"
 #include "quorate/record.h"
 
@@ -88,6 +89,13 @@ void Store::Observe() {
     }
   }
   if (image_->provenance().end > Offset(0)) ledger_.OnImage(*image_);
+  for (const PartitionId& id : Partitions()) {
+    const metadata::RaftGroupRecord* const record = metadata::FindRaftGroup(*image_, id);
+    image_->ForEachBroker([&](const BrokerInfo& broker) {
+      if (record != nullptr && !HasYetToBegin(*record, broker.id)) begun_in_.try_emplace({id, broker.id}, broker.epoch);
+      return true;
+    });
+  }
   ledger_.CheckDeletions([this](const PartitionId& id, const ReplicaKey& replica) {
     const StoreInstance& instance = At(replica.id.value());
     if (views_[id].contains(replica.id)) return views_[id].at(replica.id).self != replica;
@@ -168,21 +176,25 @@ bool Store::HasLostMajority(const PartitionId& id) {
   const StoreLedger::Group& group = ledger_.At(id);
   if (group.is_recovered) return false;
   const QuorumDescription* const best = BestView(id);
-  const std::vector<metadata::Founder>& named = metadata::FindRaftGroup(*image_, id)->founders;
+  const std::vector<metadata::Founder> named = FoundersOf(*metadata::FindRaftGroup(*image_, id));
   // A topic that has come back into the metadata has lost the founders that hadn't begun (guarantees.md).
   const bool has_come_back = named.front().directory.is_zero() && !group.is_rolled_back;
   const auto lacks_majority = [&](const std::vector<ReplicaKey>& voters) {
     const auto is_lost = [&](const ReplicaKey& voter) {
       return ledger_.IsLost(voter) || (has_come_back && !group.stored.contains(voter));
     };
-    return !voters.empty() && 2 * std::ranges::count_if(voters, is_lost) >= std::ssize(voters);
+    // A founder that has restarted between its beginning and its first record is blank (guarantees.md).
+    const auto is_missing = [&](const ReplicaKey& voter) {
+      const auto view = views_[id].find(voter.id);
+      const auto begun = begun_in_.find({id, voter.id});
+      const BrokerInfo* const broker = image_->FindBroker(voter.id);
+      const bool has_restarted = begun != begun_in_.end() && broker != nullptr && broker->epoch != begun->second;
+      return is_lost(voter) ||
+             (best != nullptr && has_restarted && view != views_[id].end() && view->second.log_end == Offset(0) &&
+              voter.directory == At(voter.id.value()).groups_disk());
+    };
+    return std::ranges::any_of(voters, is_lost) && 2 * std::ranges::count_if(voters, is_missing) >= std::ssize(voters);
   };
-  // After a recovery, no voter campaigns if an observer has the best log (guarantees.md).
-  const auto defers = [&](const auto& view) {
-    const raft_topics::Plane* const plane = At(view.first.value()).plane();
-    return !view.second.is_voter || (view.second.log_end < best->log_end && plane != nullptr && plane->IsMarked(id));
-  };
-  if (best != nullptr && !group.is_rolled_back && std::ranges::all_of(views_[id], defers)) return true;
   if (lacks_majority(VoterKeysIn(group.last_led))) return true;
   if (best != nullptr) return lacks_majority(VoterKeysIn(*best));
   std::vector<ReplicaKey> founders;

@@ -61,6 +61,7 @@ class Store {
   MetadataImagePtr image_ = MetadataImage::Empty();
   Epoch first_epoch_ = Epoch(0);
   std::map<PartitionId, std::map<NodeId, QuorumDescription>> views_;
+  std::map<std::pair<PartitionId, NodeId>, BrokerEpoch> begun_in_;  // the registration under which a founder began
   bool has_traffic_ = true;
   int pending_calls_ = 0;
   int last_record_ = 0;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cluster_simulator/admin.h"
 #include "cluster_simulator/store.h"
@@ -234,12 +235,24 @@ class StoreEvents {
     ChooseAmongNamesakes(cluster_, store_);
   }
 
+  // Health names the command for each partition that has no leader in the metadata, and so does a leaderless replica.
+  bool NamesRecovery(const PartitionId& id) {
+    if (store_.image().FindPartition(id.topic, id.partition)->leader == kNoNode) return true;
+    return std::ranges::any_of(store_.Views(id), [](const auto& view) {
+      return std::ranges::any_of(view.second.problems, [](const HealthProblem& problem) {
+        return absl::StrContains(problem.remedy, "partitions recover");
+      });
+    });
+  }
+
   void RecoverPartitions() {
     const auto is_lost = [this](const PartitionId& id) { return store_.HasLostMajority(id); };
     if (std::ranges::none_of(store_.Partitions(), is_lost)) return;
     cluster_.RunFor(absl::Seconds(20));  // longer than a majority of founders waits for the others
     if (report_.failed()) return;
     for (const PartitionId& id : store_.Partitions()) {
+      if (is_lost(id) && !NamesRecovery(id))
+        return report_.Violate("recovers", "no problem names the remedy for " + store_.ledger().At(id).name);
       if (!is_lost(id)) continue;
       const QuorumDescription* const best = store_.BestView(id);
       StoreInstance& chosen = store_.At(best == nullptr ? AnyHosts(1)[0] : best->self.id.value());

@@ -103,13 +103,11 @@ class RaftFleet : public Fleet {
   int disks_ = 0;
 };
 
-TEST_CASE("A Raft partition names its founders' disks until they have begun", "[raft_topics]") {
+TEST_CASE("A Raft partition names its founders' disks for good", "[raft_topics]") {
   RaftFleet fleet(3);
   fleet.set_check_each_record();
   const PartitionId id = fleet.OneGroup();
   CHECK(fleet.At(id).leader == kNoNode);
-  CHECK(metadata::FindRaftGroup(*fleet.image(), id)->founders.at(0) ==
-        metadata::Founder{NodeId(1), RaftFleet::Disk(1)});
   CHECK(fleet.Report(id, 2, 1, Nodes({1, 2, 3})));
   fleet.Crash(1);
   fleet.Run(20);
@@ -120,7 +118,7 @@ TEST_CASE("A Raft partition names its founders' disks until they have begun", "[
   metadata::ForEachRecord(*fleet.image(), [&](const metadata::Record& record) { return builder.Replay(record).ok(); });
   const MetadataImagePtr loaded = std::move(builder).Build({}).image;
   CHECK(loaded->digest() == fleet.image()->digest());
-  CHECK(metadata::FindRaftGroup(*loaded, id)->founders.at(0) == metadata::Founder{NodeId(1), DirectoryId(Uuid(0, 1))});
+  CHECK(metadata::FindRaftGroup(*loaded, id)->founders.at(0) == metadata::Founder{NodeId(1), RaftFleet::Disk(1)});
 
   REQUIRE(fleet.Take(fleet.controller().DeleteTopics({{{"t"}}}, fleet.ctx())).ok());
   CHECK(metadata::FindRaftGroup(*fleet.image(), id) == nullptr);

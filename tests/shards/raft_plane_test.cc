@@ -7,7 +7,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "metadata/image_builder.h"
-#include "metadata/raft_groups.h"
 #include "multiraft/host.h"
 #include "node/member_start.h"
 #include "quorate/system.h"
@@ -222,16 +221,8 @@ TEST_CASE("An observer that nobody wants is removed, but only after a barrier on
 
 TEST_CASE("Only a named disk without a mark takes a founder's seat", "[raft_plane]") {
   Tally tally(1);
-  const MetadataImagePtr begun = tally.at(1).node()->image();
+  const MetadataImagePtr image = tally.at(1).node()->image();
   const ReplicaKey founder{NodeId(2), tally.plane(2).disk()};
-  CHECK_FALSE(FirstReplica(*begun, tally.id(), founder, /*has_mark=*/false).has_value());
-
-  // The record still names a founder that has never been in sync.
-  metadata::RaftGroupRecord record = *metadata::FindRaftGroup(*begun, tally.id());
-  record.founders = {{founder.id, founder.directory}};
-  metadata::ImageBuilder builder(begun);
-  RequireOk(builder.Replay(record));
-  const MetadataImagePtr image = std::move(builder).Build(begun->provenance()).image;
   CHECK_FALSE(FirstReplica(*image, tally.id(), founder, /*has_mark=*/true).has_value());
   CHECK_FALSE(FirstReplica(*image, tally.id(), {founder.id, DirectoryId(Uuid(7, 7))}, false).has_value());
   const multiraft::Definition late = FirstReplica(*image, tally.id(), founder, false).value();

@@ -11,6 +11,8 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "multiraft/host.h"
+#include "node/member_start.h"
 #include "quorate/blocking.h"
 #include "quorate/cluster_member.h"
 #include "quorate/disk_state_machine.h"
@@ -19,6 +21,9 @@
 #include "quorate/quorum_recovery.h"
 #include "quorate/raft_topics_admin.h"
 #include "quorate/system.h"
+#include "quorum/engine.h"
+#include "raft_topics/group_ids.h"
+#include "raft_topics/plane.h"
 #include "shards/planes.h"
 #include "storage/layout.h"
 #include "support/process.h"
@@ -33,22 +38,32 @@ using shards_test::RequireOk;
 using shards_test::Soon;
 constexpr absl::Duration kWait = absl::Seconds(40);
 
-// A database that counts its records, and is lost with its object.
+// A database that counts its records, and is lost with its object unless it has a folder.
 struct Counter final : DiskStateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     for (const CommittedRecord& record : records) {
       if (record.data == "poison") return absl::InternalError("a bad record");
+      if (record.data == "hang" && hangs != nullptr) {
+        *hangs = true;
+        testing::WaitUntil([this] { return !*hangs; }, 2 * kWait);
+      }
       ++count;
       if (record.result != nullptr) *record.result = absl::StrCat(count);
     }
     return absl::OkStatus();
   }
-  absl::StatusOr<OpenedDatabase> Open() override { return OpenedDatabase{.note = note}; }
+  absl::StatusOr<OpenedDatabase> Open() override {
+    if (note.empty() && !folder.empty() && fs::exists(folder + "/db")) Install(folder).IgnoreError();
+    return OpenedDatabase{.note = note};
+  }
   absl::Status Commit(absl::string_view given) override {
     note = std::string(given);
     return absl::OkStatus();
   }
-  absl::Status Sync() override { return absl::OkStatus(); }
+  absl::Status Sync() override {
+    return folder.empty() ? absl::OkStatus()
+                          : storage::ReplaceFile(PosixFileSystem(), folder, "db", absl::StrCat(count, " ", note));
+  }
   void Checkpoint(const std::string& directory, Done done) override {
     std::move(done)(storage::WriteFile(PosixFileSystem(), directory + "/db", absl::StrCat(count, " ", note)));
   }
@@ -60,6 +75,8 @@ struct Counter final : DiskStateMachine {
   }
   int count = 0;
   std::string note;
+  std::string folder;
+  std::atomic<bool>* hangs = nullptr;
 };
 
 // The first instances are the controllers, and declare no topic.
@@ -75,7 +92,14 @@ struct Site {
     ClusterMemberOptions options{.cluster_name = "site", .members = members, .id = NodeId(id)};
     options.storage = Files(id);
     options.configure_host = [](QuorumHostOptions& host) { host.storage.segment_bytes = 1u << 20; };
-    const auto make = [](const ReplicaInfo& /*replica*/) { return std::make_unique<Counter>(); };
+    const auto make = [this, id](const ReplicaInfo& replica) {
+      auto counter = std::make_unique<Counter>();
+      if (keeps_databases) counter->folder = replica.directory;
+      counter->hangs = &hangs;
+      if (id == fails_at) counter.reset();
+      return counter;
+    };
+    options.configure = [this](NodeOptions& own) { own.quorate_version_max = level; };
     if (id > controllers)
       options.topics = {{.name = "t", .partitions = partitions, .replicas = replicas, .state_machines = make}};
     return options;
@@ -139,6 +163,10 @@ struct Site {
   std::string members;
   int32_t partitions = 1;
   int16_t replicas = 1;
+  bool keeps_databases = false;
+  int16_t level = kQuorateVersionMax;
+  std::atomic<int> fails_at = 0;  // this instance opens no replica
+  mutable std::atomic<bool> hangs = false;
   std::map<int, std::unique_ptr<ClusterMember>> running;
 };
 
@@ -183,6 +211,60 @@ TEST_CASE("An older copy waits for an instance that it doesn't know as a voter (
   REQUIRE(Soon([&] { return site.Reports(2, "raft_recovery_waits", "instance 3"); }));
   site.Join({3});
   CHECK(site.Count(2) == "3");
+}
+
+TEST_CASE("After a recovery, an observer with the best log passes it on (M-205)", "[shard_recovery]") {
+  Site site;
+  site.keeps_databases = true;
+  site.Join({1, 2});
+  CHECK(site.Count(2) == "1");
+  site.Stop(2);
+  site.Save(2);
+  site.Join({2, 3});
+  CHECK(site.Count(2) == "2");
+  const ClusterId group = raft_topics::GroupOf({site.topic(), 0});
+  // Without controllers, no leader dismisses an observer.
+  site.running.erase(1);
+  const auto host = [&](int id) { return node::RaftPlaneOf(*site.running.at(id))->host(); };
+  REQUIRE(Soon([&] {
+    host(2)->FindPort(group)->Invite(NodeId(3));
+    return host(3)->catalog().LogEndOf(group) == host(2)->catalog().LogEndOf(group);
+  }));
+  const bool is_removed = GENERATE(false, true);
+  if (is_removed) {
+    // A process without current metadata deletes nothing.
+    site.running.erase(3);
+    site.Start({3});
+    const ReplicaKey observer{NodeId(3), host(3)->catalog().Find(group)->directory};
+    REQUIRE(Soon([&] { return host(2)->FindPort(group)->Hears(observer); }));
+    RequireOk(Await<absl::Status>([&](auto done) {
+      host(2)->FindPort(group)->WithEngine([&](quorum::Engine& engine) {
+        engine.ChangeVoters({VoterChange::Kind::kRemove, {observer}, /*automatic=*/true}, {.timeout = kWait},
+                            std::move(done));
+      });
+    }));
+    REQUIRE(Soon(
+        [&] { return host(3)->FindPort(group)->Describe()->applied_end == host(2)->catalog().LogEndOf(group).end; }));
+    // The snapshot tells the next process that the removal is committed.
+    RequireOk(Await<absl::StatusOr<LogPosition>>([&](auto done) {
+                host(3)->FindPort(group)->WithEngine(
+                    [&](quorum::Engine& engine) { engine.TakeSnapshot(std::move(done)); });
+              }).status());
+  }
+  site.running.clear();
+  site.PutBack(2);
+  site.Recover({2, 3});
+  site.Join({1, 3});
+  if (is_removed) {
+    RequireOk(site.Admin()->UpdateFeatures(
+        {{.name = std::string(kUnconfirmedRecoveryFeature), .level = 0, .allow_downgrade = true}}, false));
+    REQUIRE_FALSE(testing::WaitUntil([&] { return host(3)->catalog().Groups().empty(); }, absl::Seconds(1)));
+  }
+  site.Join({2});
+  REQUIRE(site.Count(2) == "3");
+  CHECK(Soon([&] { return site.node(1).image()->FindPartition(site.topic(), 0)->leader == NodeId(2); }));
+  CHECK(Soon([&] { return !node::RaftPlaneOf(*site.running.at(3))->IsMarked({site.topic(), 0}); }));
+  if (is_removed) CHECK(Soon([&] { return host(3)->catalog().Groups().empty(); }));
 }
 
 TEST_CASE("A replica that older copies have outvoted without a recovery can take its partition back",
@@ -335,15 +417,33 @@ TEST_CASE("A founder that has missed the founding completes a majority (M-204)",
 }
 
 TEST_CASE("An older copy of a founder's disk completes no majority (M-204)", "[shard_recovery]") {
+  enum class Copy : uint8_t { kBeforeTopic, kBeforeUpgrade, kWithEmptyReplica };
+  const Copy copy = GENERATE(Copy::kBeforeTopic, Copy::kBeforeUpgrade, Copy::kWithEmptyReplica);
   Site site;
   site.replicas = 3;
+  if (copy == Copy::kBeforeUpgrade) site.level = kQuorateVersionRaftTopics;
   site.Join({1, 2});
   site.Stop(2);
-  site.Save(2);
-  site.Join({2, 3, 4});
-  site.AwaitInSync(3);
-  site.Stop(3);
-  CHECK(site.Count(2) == "1");
+  if (copy != Copy::kWithEmptyReplica) site.Save(2);
+  site.Join({3, 4});
+  site.AwaitInSync(2);
+  site.fails_at = 2;
+  site.Join({2});
+  REQUIRE(Soon([&] { return site.Reports(2, "raft_replica_failed"); }));
+  site.Stop(2);
+  if (copy == Copy::kWithEmptyReplica) site.Save(2);
+  // No report tells the controller that instance 2 gets records.
+  site.running.erase(1);
+  site.fails_at = 0;
+  site.Start({2});
+  REQUIRE(Soon([&] {
+    const auto replicas = node::RaftPlaneOf(*site.running.at(2))->Replicas();
+    const auto own = replicas.empty() ? std::nullopt : replicas.front()->Describe();
+    return own.has_value() && own->not_ready.empty();
+  }));
+  site.running.erase(3);
+  CHECK(site.Count(4) == "1");
+  site.level = kQuorateVersionMax;
   site.running.clear();
   site.PutBack(2);
   site.Join({1, 2, 3});
@@ -398,6 +498,21 @@ TEST_CASE("A backup saves the partitions beside a poisoned one", "[shard_recover
   RequireOk(RestoreTopic(*site.Admin(), "t", backup, {.partial = true}).status());
   CHECK(site.Count(2, 1) == "2");
   CHECK(site.Count(2, 0) == "1");
+}
+
+TEST_CASE("A backup saves the partitions beside one that has just begun to hang", "[shard_recovery]") {
+  Site site;
+  site.partitions = 2;
+  site.Join({1, 2});
+  for (const int32_t partition : {0, 1}) CHECK(site.Count(2, partition) == "1");
+  site.AwaitInSync(1);
+  const absl::Cleanup release = [&] { site.hangs = false; };
+  site.running.at(2)->Write("t", site.KeyOf(0), "hang", {.timeout = kWait}, nullptr);
+  REQUIRE(Soon([&] { return site.hangs.load(); }));
+  auto backup = std::async(std::launch::async, [&] { return BackUpTopic(*site.Admin(), "t", site.root / "backup"); });
+  // This is less than the timeout of a backup's barrier.
+  CHECK(testing::WaitUntil([&] { return fs::exists(site.root / "backup/1"); }, absl::Seconds(25)));
+  CHECK_THAT(backup.get().status().ToString(), Contains("lacks partition 0"));
 }
 
 TEST_CASE("A worker that doesn't answer fails no description of partitions", "[shard_recovery]") {

@@ -90,12 +90,14 @@ struct CoreConfig {
   std::function<size_t(NodeId)> push_room = {};
   // Likewise. Whether PeerConnected will come before this peer can be reached again. Null: that is never known.
   std::function<bool(NodeId)> is_host_down = {};
-  // No other disk has ever had the identity `self`, so an empty log has lost nothing.
+  // No other process has ever had the identity `self`, so an empty log has lost nothing.
   bool has_one_life = false;
   // The observers keep data of their own, and serve them without a leader. So an empty voter gives them time to call
   // before it founds, and a replica whose sole voter has founded again reports that instead of halting.
   bool observers_keep_data = false;
   static constexpr NodeId kDisklessIdMin{1'000'000'000};  // observers with such ids keep none
+  // While the high watermark is below this offset, even an observer may lead, to pass its log on to the voters.
+  Offset leads_until = {};
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.

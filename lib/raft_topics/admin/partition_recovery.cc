@@ -38,14 +38,7 @@ RaftPartitionDescription::State StateOfReplicas(const std::vector<RaftReplicaDes
   });
   // A leader without a majority keeps its role until its timeout, but commits nothing.
   if (2 * present <= std::ssize(voters)) return State::kNoMajority;
-  if (std::ranges::any_of(replicas, &RaftReplicaDescription::leads)) return State::kLed;
-  // M-205: if only an observer has the best log, no voter loses its mark.
-  const bool one_may_campaign = std::ranges::any_of(replicas, [&](const RaftReplicaDescription& replica) {
-    const bool has_seat =
-        std::ranges::any_of(voters, [&](const ReplicaKey& voter) { return voter.Matches(replica.key); });
-    return has_seat && (!replica.awaits_best_log || replica.log_end == replicas.front().log_end);
-  });
-  return one_may_campaign ? State::kElecting : State::kNoMajority;
+  return std::ranges::any_of(replicas, &RaftReplicaDescription::leads) ? State::kLed : State::kElecting;
 }
 
 bool IsFencedByNow(AdminClient& admin, NodeId instance) {
