@@ -372,11 +372,12 @@ bool RemovesBroker(const ReassignmentDescription& reassignment, NodeId broker) {
   return std::ranges::count(reassignment.removing, broker) > 0;
 }
 
-// Fails unless the broker is registered or holds a replica.
+// Fails unless the broker is registered, holds a replica, or is to get one.
 absl::Status CheckBrokerIsKnown(NodeId broker, const ClusterPlacement& placement) {
   const auto is_on_broker = [broker](const auto& entry) { return std::ranges::count(entry.second, broker) > 0; };
+  const auto awaits_it = [broker](const auto& entry) { return std::ranges::count(entry.second.replicas, broker) > 0; };
   if (std::ranges::count(placement.layout.brokers, broker, &Layout::Broker::id) > 0 ||
-      std::ranges::any_of(placement.present, is_on_broker)) {
+      std::ranges::any_of(placement.present, is_on_broker) || std::ranges::any_of(placement.ongoing, awaits_it)) {
     return absl::OkStatus();
   }
   return Bad(absl::StrCat("there is no broker ", broker.value(), "; run 'quorate brokers' to list the brokers"));
