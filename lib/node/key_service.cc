@@ -10,6 +10,7 @@
 #include "metadata/hosting.h"
 #include "quorate/blocking.h"
 #include "quorate/kafka_errors.h"
+#include "quorum/known_leader.h"
 #include "service/proposal_codec.h"
 #include "service/queries.h"
 
@@ -44,7 +45,8 @@ absl::Status AsErrorOfPartition(const absl::Status& error) {
 
 void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, Clock* clock, KeyRequest request,
                  RpcReply reply) {
-  if (request.kind == KeyRequest::Kind::kLeader) return std::move(reply)(service::EncodeLeader(replica->leader()));
+  if (request.kind == KeyRequest::Kind::kLeader)
+    return std::move(reply)(service::EncodeLeader(quorum::LeaderKnownTo(node).value_or(LeaderHint())));
   if (request.kind == KeyRequest::Kind::kWrite) {
     return node.Propose(std::move(request.proposal),
                         [reply = std::move(reply)](const absl::StatusOr<Proposed>& result) mutable {

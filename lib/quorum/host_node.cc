@@ -9,6 +9,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "base/final_error.h"
+#include "base/problem_kinds.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/guarded.h"
@@ -26,6 +27,7 @@ constexpr absl::Duration kProbePeriod = absl::Seconds(1);
 constexpr size_t kDigestBytesMax = 1024;
 // A backup's timeout is sized for its copy, and is far too long to wait for a leader.
 constexpr absl::Duration kBackupBarrierMax = absl::Seconds(30);
+constexpr absl::Duration kReadSlice = absl::Milliseconds(20);
 
 absl::Status StatusOf(const absl::Status& result) { return result; }
 template <typename T>
@@ -56,7 +58,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       apply_thread_(MakeApplyThread(dependencies)),
       inline_(InlineExecutor::Recognize(apply_thread_.get())),
       apply_(apply_thread_.get()),
-      completions_(apply_, dependencies.executors, clock_),
+      completions_(apply_, dependencies.executors, clock_, [this](bool lasts) { ReportReadOverload(lasts); }),
       backups_(options, dependencies),
       restore_(options.cluster_id, dependencies.snapshots.get(), dependencies.disk_state_machine != nullptr),
       soundness_(restore_.files() != nullptr ? Soundness(restore_.files(), restore_.directory())
@@ -171,24 +173,31 @@ void HostNode::ProbeDatabaseLater() {
 
 template <typename Result>
 absl::AnyInvocable<void(Result) &&> HostNode::Completing(absl::string_view what, absl::Duration timeout,
-                                                         Outcome unheard, absl::AnyInvocable<void(Result) &&> done) {
+                                                         Outcome unheard, absl::AnyInvocable<void(Result) &&> done,
+                                                         bool is_read) {
   if (!done) return [](const Result&) {};
   // A timeout that is refused leaves nothing to wait for.
   const bool waits = timeout > absl::ZeroDuration() && timeout != absl::InfiniteDuration();
   const Instant deadline = waits ? clock_->Now() + timeout : clock_->Now();
-  return [this, what, deadline, unheard, done = std::move(done)](Result result) mutable {
+  // The last tenth of a read's time is for its query, and for the answer's way.
+  Instant refuse_at = is_read && waits ? deadline + -(timeout / 10) : Instant::Infinite();
+  return [this, what, deadline, refuse_at, unheard, done = std::move(done)](Result result) mutable {
     // Another member's kShuttingDown never ends a call. Before Start, this node's own says that it is too early.
     if (!result.ok() && ReasonOf(StatusOf(result)) == Reason::kShuttingDown &&
         (has_started_ || stop_applying_at_ != INT64_MAX))
       result = FinalHere(StatusOf(result));
-    completions_.Post(
-        deadline, [this, what, unheard, done = std::move(done), result = std::move(result)](bool late) mutable {
-          if (late && StatusOf(result).ok()) {
-            result = MakeError(Reason::kDeadlineExceeded, unheard,
-                               "the call's deadline passed while the state machine of this node was stuck");
-          }
-          CallHost(what, [&] { std::exchange(done, nullptr)(std::move(result)); });
-        });
+    if (!result.ok()) refuse_at = Instant::Infinite();
+    auto complete = [this, what, deadline, unheard, done = std::move(done),
+                     result = std::move(result)](bool late) mutable {
+      if (late && StatusOf(result).ok()) {
+        result = clock_->Now() < deadline
+                     ? MakeError(Reason::kOverloaded, unheard, "too many reads wait for the state machine of this node")
+                     : MakeError(Reason::kDeadlineExceeded, unheard,
+                                 "the call's deadline passed while the state machine of this node was stuck");
+      }
+      CallHost(what, [&] { std::exchange(done, nullptr)(std::move(result)); });
+    };
+    completions_.Post(deadline, std::move(complete), refuse_at);
   };
 }
 
@@ -228,7 +237,8 @@ void HostNode::ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl:
     // A host probes seldom, and it is a read that meets damage.
     if (barrier.ok() && database_ != nullptr && clock_->Now() >= probed_at_ + kProbePeriod) ProbeDatabase();
   };
-  ReadDone complete = Completing("a read's completion", timeout, Outcome::kNotApplied, std::move(read));
+  ReadDone complete =
+      Completing("a read's completion", timeout, Outcome::kNotApplied, std::move(read), /*is_read=*/true);
   engine_->ReadBarrier(timeout, [this, complete = std::move(complete)](absl::StatusOr<Offset> barrier) mutable {
     if (absl::Status serves = barrier.ok() ? engine_->CheckServesReads() : absl::OkStatus(); !serves.ok())
       barrier = serves;
@@ -375,6 +385,7 @@ void HostNode::Drain(absl::Duration patience) {
   };
   auto drained = std::make_shared<Waiting>();
   apply_->Post([this, drained] {
+    completions_.RunPosted(/*reads_yield=*/false);
     completions_.AfterRelief([drained] {
       std::lock_guard<std::mutex> lock(drained->mutex);
       drained->done = true;
@@ -485,6 +496,11 @@ absl::Status HostNode::WhyNotApplied() const {
                    "this node was shut down before it applied the proposal, which is committed");
 }
 
+void HostNode::ReportReadOverload(bool lasts) {
+  if (!lasts) return engine_->problems().Clear("overloaded", "reads");
+  engine_->problems().Raise(MakeProblem("overloaded", "reads arrive faster than this replica answers them"), "reads");
+}
+
 void HostNode::ProbeDatabase() {
   probed_at_ = clock_->Now();
   if (WhyNotApplied().ok()) soundness_.Probed(database_->Probe());
@@ -590,14 +606,14 @@ void HostNode::CallHost(absl::string_view what, absl::FunctionRef<void()> call) 
 
 // ---- Completions ----------------------------------------------------------------------------------------------------
 
-void Completions::Post(Instant deadline, Completion completion) {
+void Completions::Post(Instant deadline, Completion completion, Instant refuse_at) {
   std::lock_guard<std::mutex> lock(mutex_);
-  queue_.push_back({deadline, std::move(completion)});
+  queue_.push_back({deadline, std::move(completion), refuse_at});
   if (stalled_) {
     Index(first_ + queue_.size() - 1);
     ArmRelief();
   }
-  if (std::exchange(turn_posted_, true)) return;
+  if (reads_resume_ || std::exchange(turn_posted_, true)) return;
   apply_->Post([this] { RunPosted(); });
 }
 
@@ -637,7 +653,7 @@ void Completions::RunOverdue() {
   while (stalled_ && !by_deadline_.empty() && by_deadline_.begin()->first <= clock_->Now()) {
     const uint64_t number = by_deadline_.begin()->second;
     by_deadline_.erase(by_deadline_.begin());
-    RunLateAt(number - first_, lock);
+    RunAt(number - first_, /*late=*/true, lock);
   }
   if (!stalled_) return;
   // Drop the completions that have run, so that a callback that is stuck for days doesn't make the queue grow.
@@ -652,11 +668,18 @@ void Completions::Compact() {
   for (size_t i = 0; i < queue_.size(); ++i) Index(first_ + i);
 }
 
-void Completions::RunPosted() {
+void Completions::RunPosted(bool reads_yield) {
   std::unique_lock<std::mutex> lock(mutex_);
   turn_posted_ = false;
+  Instant slice_end = Instant::Infinite();
   // What comes meanwhile has another turn: a host that answers each completion with a call must not keep the thread.
   for (size_t left = queue_.size(); left > 0 && !queue_.empty(); --left) {
+    if (reads_yield && queue_.front().run && !queue_.front().refuse_at.is_infinite()) {
+      const Instant now = clock_->Now();
+      if (now > slice_end) return OvertakeReads(lock);
+      // The reads get as much time as the work that has passed them, so Apply can't starve them either.
+      if (slice_end.is_infinite()) slice_end = now + std::max(kReadSlice, now - reads_yielded_at_.value_or(now));
+    }
     Waiting next = std::move(queue_.front());
     queue_.pop_front();
     if (stalled_) by_deadline_.erase({next.deadline, first_});
@@ -670,6 +693,32 @@ void Completions::RunPosted() {
     next.run = nullptr;  // what it holds is the host's, too
     lock.lock();
   }
+  lock.unlock();
+  reads_yielded_at_.reset();
+  if (std::exchange(refuses_reads_, false)) on_overload_(false);
+}
+
+void Completions::OvertakeReads(std::unique_lock<std::mutex>& lock) {
+  const Instant now = clock_->Now();
+  // One slow read is no overload.
+  const bool may_refuse = std::exchange(reads_yielded_at_, now).has_value();
+  bool has_refused = false;
+  for (size_t i = 0, count = queue_.size(); !stalled_ && i < std::min(count, queue_.size()); ++i) {
+    if (!queue_[i].run) continue;
+    const bool refuses = may_refuse && queue_[i].refuse_at <= now;
+    has_refused |= refuses;
+    if (refuses || queue_[i].refuse_at.is_infinite()) RunAt(i, /*late=*/refuses, lock);
+  }
+  if (!std::exchange(reads_resume_, true)) {
+    apply_->Post([this] {
+      std::unique_lock<std::mutex> resuming(mutex_);
+      reads_resume_ = false;
+      resuming.unlock();
+      RunPosted();
+    });
+  }
+  lock.unlock();
+  if (has_refused && !std::exchange(refuses_reads_, true)) on_overload_(true);
 }
 
 void Completions::RunLate() {
@@ -677,16 +726,16 @@ void Completions::RunLate() {
   const Instant now = clock_->Now();
   // While the apply thread counts as stuck, the relief does this work, and rearranges the queue.
   for (size_t i = 0, count = queue_.size(); !stalled_ && i < std::min(count, queue_.size()); ++i) {
-    if (queue_[i].run && queue_[i].deadline <= now) RunLateAt(i, lock);
+    if (queue_[i].run && queue_[i].deadline <= now) RunAt(i, /*late=*/true, lock);
   }
 }
 
-void Completions::RunLateAt(size_t index, std::unique_lock<std::mutex>& lock) {
+void Completions::RunAt(size_t index, bool late, std::unique_lock<std::mutex>& lock) {
   ++taken_;
   {
     Completion next = std::exchange(queue_[index].run, nullptr);
     lock.unlock();
-    std::move(next)(/*late=*/true);
+    std::move(next)(late);
   }
   lock.lock();
 }

@@ -19,6 +19,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -52,23 +53,30 @@ namespace quorate::quorum {
 // "the deadline passed". A host that can't have two pieces of its code run at a time even so sets apply_stall to 0, and
 // waits.
 //
+// Reads are the exception to the order, because they cost time. After a slice of it, the remaining reads let Apply and
+// the other completions pass. If they stay behind, those whose time runs short are refused
+// (docs/internals/overload.md).
+//
 // Threads: Post from any; ApplyStalled from one at a time; Stop once, when no more calls complete but on the apply
 // thread.
 
 class Completions {
  public:
-  // Runs once. `late`: the deadline has passed, and the apply thread is stuck; nothing may be said that went well.
+  // Runs once. `late`: the deadline has passed, and the apply thread is stuck; or a read is refused. Nothing may be
+  // said that went well.
   using Completion = absl::AnyInvocable<void(bool late) &&>;
 
-  // `apply` outlives this object, or runs nothing any more.
-  Completions(Executor* apply, ExecutorFactory* executors, Clock* clock)
-      : apply_(apply), executors_(executors), clock_(clock) {}
+  // `apply` outlives this object, or runs nothing any more. `on_overload` hears there when the refusals begin and end.
+  Completions(
+      Executor* apply, ExecutorFactory* executors, Clock* clock, std::function<void(bool)> on_overload = [](bool) {})
+      : apply_(apply), executors_(executors), clock_(clock), on_overload_(std::move(on_overload)) {}
 
-  void Post(Instant deadline, Completion completion);
+  // Only a read has a `refuse_at`.
+  void Post(Instant deadline, Completion completion, Instant refuse_at = Instant::Infinite());
   void ApplyStalled(bool stalled);
   // The next two run on the apply thread.
   // Runs what was posted before it began, one by one: should one get stuck, the rest can still be relieved.
-  void RunPosted();
+  void RunPosted(bool reads_yield = true);
   // Runs only those whose deadline has passed, as late ones.
   void RunLate();
   // Calls `done` when what the other thread is at has ended; at once when there is none.
@@ -79,12 +87,14 @@ class Completions {
  private:
   struct Waiting {
     Instant deadline;
-    Completion run;  // null: it ran late
+    Completion run;  // null: it ran out of order
+    Instant refuse_at;
   };
 
   // On the relief: those whose deadline has passed.
   void RunOverdue();
-  void RunLateAt(size_t index, std::unique_lock<std::mutex>& lock);
+  void OvertakeReads(std::unique_lock<std::mutex>& lock);
+  void RunAt(size_t index, bool late, std::unique_lock<std::mutex>& lock);
   // The three below need mutex_.
   void Index(uint64_t number);
   void ArmRelief();
@@ -93,11 +103,16 @@ class Completions {
   Executor* const apply_;
   ExecutorFactory* const executors_;
   Clock* const clock_;
+  const std::function<void(bool)> on_overload_;
+  // Only the apply thread uses the next two.
+  std::optional<Instant> reads_yielded_at_;  // set while reads are behind
+  bool refuses_reads_ = false;
   std::mutex mutex_;           // guards all below
   std::deque<Waiting> queue_;  // numbered, in order
   uint64_t first_ = 0;         // number of queue_.front()
-  size_t taken_ = 0;           // of queue_: those that ran late
+  size_t taken_ = 0;           // of queue_: those that ran out of order
   bool turn_posted_ = false;   // a turn will come that runs what is in queue_
+  bool reads_resume_ = false;  // likewise, but RunPosted between two calls of Apply doesn't reset it
   bool stalled_ = false;
   std::set<std::pair<Instant, uint64_t>> by_deadline_;  // while stalled: what is in queue_
   Instant armed_for_ = Instant::Infinite();             // the relief will look then
@@ -137,6 +152,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
               absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) override;
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override;
   uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) override;
+  [[nodiscard]] Leadership leadership() const { return watchers_.Get(); }
   void Unwatch(uint64_t id) override;
   QuorumDescription Describe() const override { return engine_->Describe(); }
   Metrics CollectMetrics() const override {
@@ -191,6 +207,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void Fail(const absl::Status& cause) override;
 
   // On the apply thread.
+  void ReportReadOverload(bool lasts);
   void ProbeDatabase();
   void ApplyNextGroup();
   void ReportApplied(const ChunkGroup& group);
@@ -213,7 +230,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   // of which the host hears only that its deadline passed.
   template <typename Result>
   absl::AnyInvocable<void(Result) &&> Completing(absl::string_view what, absl::Duration timeout, Outcome unheard,
-                                                 absl::AnyInvocable<void(Result) &&> done);
+                                                 absl::AnyInvocable<void(Result) &&> done, bool is_read = false);
 
   StateMachine* const state_machine_;
   const std::function<absl::StatusOr<std::string>()> digest_;

@@ -18,6 +18,7 @@
 #include "quorate/system.h"
 #include "quorum/engine.h"
 #include "quorum/host_node.h"
+#include "quorum/known_leader.h"
 
 namespace quorate {
 namespace quorum {
@@ -252,6 +253,7 @@ class Handle final : public Recognizable<Handle, QuorumNode> {
   uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) override {
     return node_->WatchMembers(std::move(watcher));
   }
+  [[nodiscard]] Leadership leadership() const { return node_->leadership(); }
   void Unwatch(uint64_t id) override { node_->Unwatch(id); }
   [[nodiscard]] QuorumDescription Describe() const override { return node_->Describe(); }
   [[nodiscard]] Metrics CollectMetrics() const override { return node_->CollectMetrics(); }
@@ -295,6 +297,13 @@ absl::Status PrepareStateMachine(const QuorumOptions& options, QuorumDependencie
 }
 
 }  // namespace
+
+std::optional<LeaderHint> LeaderKnownTo(const QuorumNode& node) {
+  const Handle* const own = Handle::Recognize(&node);
+  if (own == nullptr) return std::nullopt;
+  const Leadership newest = own->leadership();
+  return LeaderHint{newest.leader, newest.epoch, newest.endpoint};
+}
 
 RollResult CallRoll(const QuorumNode& node) {
   if (const Handle* const own = Handle::Recognize(&node)) return own->CallRoll();

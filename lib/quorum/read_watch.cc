@@ -30,7 +30,8 @@ void ReadWatch::Look(Executor* apply) {
   marker_ = Marker::kQueued;
   apply->Post([this, apply] {
     context_.strand.Run([this, apply] {
-      if (std::exchange(marker_, Marker::kNone) != Marker::kLate) return feed_.SetReadsLag(false);
+      feed_.SetReadsLag(false);
+      if (std::exchange(marker_, Marker::kNone) != Marker::kLate) return;
       feed_.Progressed();
       Look(apply);
     });

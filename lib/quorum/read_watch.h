@@ -4,7 +4,7 @@
 // that hangs, also while no record waits.
 //
 // Timing each read on the strand would cost a turn of it. Instead, a periodic look that finds open reads queues an
-// empty task behind them. If that task hasn't run by the next look, the reads lag, until such a task is in time again.
+// empty task behind them. If that task hasn't run by the next look, the reads lag, until it has.
 //
 // Begin and End may run on any thread.
 #ifndef QUORATE_QUORUM_READ_WATCH_H_

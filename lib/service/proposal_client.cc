@@ -695,7 +695,7 @@ void ProposalClientImpl::Review(const TargetPtr& target, Departures* out) {
 bool ProposalClientImpl::LeavesEarly(const Call& call, const ServerWatch::Verdict& verdict) const {
   if (call.options.expected_epoch.has_value()) return false;  // a successor would only refuse it
   // A query may be why its server has handed over, and would hold up the successor too.
-  if (call.is_read) return call.records.front().empty() || !verdict.may_yet_know;
+  if (call.is_read) return call.records.front().empty() || !verdict.keeps_queries;
   // A replaced leader can't commit its copy after the successor's.
   return call.id.has_value() || (call.options.idempotent && verdict.missed_election);
 }

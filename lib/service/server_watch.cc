@@ -9,6 +9,7 @@ namespace quorate::service {
 void ServerWatch::OnResult(bool succeeded, std::optional<Epoch> epoch) {
   has_served_ |= succeeded;
   if (epoch.has_value()) epoch_ = epoch;
+  epoch_before_silence_.reset();
   silent_since_.reset();
   doubted_since_.reset();
 }
@@ -32,6 +33,7 @@ ServerWatch::Verdict ServerWatch::Judge(Instant now, const LeaderPoll& poll, abs
 
   // Without an epoch, a different address proves no election: the client may know the leader by another name.
   if (!epoch_.has_value()) epoch_ = newest->leader.epoch;
+  if (!epoch_before_silence_.has_value()) epoch_before_silence_ = epoch_;
   // A server that knows of the election ends its calls itself, and can tell their outcomes.
   const std::optional<LeaderPoll::Report> own = poll.ReportOf(server_, *silent_since_);
   if (own.has_value() && own->leader.id != kNoNode) epoch_ = std::max(*epoch_, own->leader.epoch);
@@ -40,11 +42,14 @@ ServerWatch::Verdict ServerWatch::Judge(Instant now, const LeaderPoll& poll, abs
     return verdict;
   }
   if (!doubted_since_.has_value()) doubted_since_ = now;
-  verdict.missed_election = newest->leader.epoch > *epoch_;
+  // Its calls end on its apply thread, which may hang. So its knowledge counts only for a moment without a result.
+  const bool is_held_up = now - *doubted_since_ >= kLifeSignInterval;
+  verdict.missed_election = newest->leader.epoch > (is_held_up ? *epoch_before_silence_ : *epoch_);
   verdict.mute_for = now - (own.has_value() ? std::max(*doubted_since_, own->at) : *doubted_since_);
   const bool was_heard = own.has_value() && own->at - *doubted_since_ >= kSilenceBeforePoll;
-  verdict.may_yet_know =
-      !was_heard && verdict.mute_for < kReplacedLeaderGrace && !poll.IsOverdue(server_, kLifeSignPatience);
+  const bool knows = own.has_value() && own->leader.id != kNoNode && own->leader.epoch >= newest->leader.epoch;
+  const bool may_yet_know = !was_heard && !poll.IsOverdue(server_, kLifeSignPatience);
+  verdict.keeps_queries = (knows || may_yet_know) && verdict.mute_for < kReplacedLeaderGrace;
   verdict.witness = std::move(newest);
   return verdict;
 }

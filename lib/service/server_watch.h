@@ -26,9 +26,9 @@ class ServerWatch {
     std::optional<absl::Duration> poll_interval = {};
     // Set if another member names another leader. Only then do the fields below count.
     std::optional<LeaderPoll::Report> witness = {};
-    bool missed_election = false;  // that leader's epoch is newer than any that the server is known to have seen
+    bool missed_election = false;  // that leader's epoch is newer than any that the server has acted on
     absl::Duration mute_for = {};  // the time since the witness's news, or since the server's last sign of life
-    bool may_yet_know = false;     // it answers, but hasn't been heard since it could have learnt the witness's news
+    bool keeps_queries = false;    // it lives, and knows the witness's news or may yet learn them
   };
 
   // `epoch` is that of the hint which has led to the server.
@@ -46,6 +46,7 @@ class ServerWatch {
  private:
   const Endpoint server_;
   std::optional<Epoch> epoch_;
+  std::optional<Epoch> epoch_before_silence_;
   bool has_served_ = false;
   std::optional<Instant> silent_since_;
   std::optional<Instant> doubted_since_;

@@ -10,6 +10,7 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/known_leader.h"
 #include "security/principal.h"
 #include "service/call_errors.h"
 #include "service/queries.h"
@@ -176,6 +177,7 @@ absl::StatusOr<LeaderHint> ServiceCore::Leader(absl::string_view caller) {
     leader = {leadership_.leader, leadership_.epoch, leadership_.endpoint};
   }
   if (!gate_.Enter()) return ShuttingDown(Outcome::kNotApplied);
+  leader = quorum::LeaderKnownTo(*options_.node).value_or(leader);
   // The application's leader_endpoint is only asked about other members. The caller knows where this one is.
   leader.endpoint = leader.id == kNoNode || leader.id == self_ ? Endpoint() : ServiceOf(leader);
   gate_.Leave();

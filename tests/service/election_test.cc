@@ -156,6 +156,8 @@ TEST_CASE("M-80: repeatable calls go to the successor without a grace") {
   trio.ProposeIntoSilence({.idempotent = !in_session});
   for (const auto& client : trio.clients) client->Read("", kCallTimeout, trio.reads.Next());
   trio.Elect();
+  // A leader whose state machine hangs knows its successor, but ends no call.
+  if (GENERATE(false, true)) trio.first.Follow(trio.second, 2);
   trio.CheckCommittedIn(2);
   const std::vector<absl::StatusOr<ReadAnswer>> reads = trio.reads.Wait();
   CHECK(reads.size() == trio.clients.size());
