@@ -23,6 +23,14 @@ constexpr absl::Duration kLastsAfter = absl::Seconds(2);
 constexpr absl::Duration kHandOverWithin = absl::Seconds(4);
 // After so long, no majority takes records, for example because its disks are full.
 constexpr absl::Duration kUncommittedMax = absl::Seconds(3);
+constexpr int64_t kGrownWindowMin = 48;
+// A follower that needs half as long again as the leader catches up within these two spans.
+constexpr absl::Duration kAwaitBusyAfter = absl::Milliseconds(1500);
+constexpr absl::Duration kAwaitBusyFor = absl::Milliseconds(2500);
+
+bool IsVoterIn(const raft::Core& core, const ReplicaKey& replica) {
+  return std::ranges::any_of(core.voters(), [&](const Voter& voter) { return voter.key.Matches(replica); });
+}
 
 }  // namespace
 
@@ -52,6 +60,7 @@ bool Admission::MayAppend() {
 // A full window opens when it is half empty. Its next batch then keeps a follower of similar speed long enough to say
 // that it is busy, and the leader doesn't take itself for the slow one.
 Workload Admission::OwnRoom(Instant now) {
+  if (awaits_follower_) return {};
   if (batches_.empty()) window_.ForgetIfIdle(now);
   if (committed_ < batches_.size() && now - batches_[committed_].trip.appended_at > kUncommittedMax) return {};
   const Workload limit = Limit();
@@ -101,8 +110,9 @@ void Admission::AfterEvents(Offset applied) {
   if (!episode_.has_value()) return;
   const Instant now = context_.Now();
   if (proposals_.has_held()) RefuseLateProposals(now);
+  WatchFollowers(now);
   if (now >= overload_ends_at_) ClearOverload();
-  if (now - episode_->held_at >= kCalmAfter) episode_.reset();
+  if (now - episode_->held_at >= kCalmAfter) EndEpisode();
 }
 
 void Admission::FinishBatches(Offset applied) {
@@ -121,6 +131,7 @@ void Admission::FinishBatches(Offset applied) {
     if (episode_.has_value() && now - window_.finished_at() > absl::Seconds(std::max(1.0, 4 * window_.took())))
       episode_ = Episode{now, now};
     window_.Finish(now, batch->trip);
+    NoteGrowth(now);
     slower_trip_ = std::max(window_.took(), batch->trip.took_before);
     if (host != nullptr) host->Finish(now, batch->ticket);
   }
@@ -140,8 +151,37 @@ void Admission::Reset() {
   batches_.clear();
   committed_ = 0;
   open_ = {};
-  episode_.reset();
+  EndEpisode();
   ClearOverload();
+}
+
+void Admission::EndEpisode() {
+  episode_.reset();
+  awaited_from_.clear();
+  awaits_follower_ = false;
+}
+
+// A window that still grows hasn't found the capacity, so the overload doesn't count as lasting yet.
+void Admission::NoteGrowth(Instant now) {
+  if (!episode_.has_value() || !episode_->may_hand_over) return;
+  const int64_t records = Limit().records;
+  if (records < std::max(kGrownWindowMin, 2 * episode_->grown_to)) return;
+  episode_->began = now;
+  episode_->grown_to = records;
+}
+
+// The window follows the leader's pace, so a slightly slower follower would fall behind without bound. A follower says
+// only whether it is busy. So the leader pauses until it isn't, and leaves it behind if one pause doesn't suffice.
+void Admission::WatchFollowers(Instant now) {
+  awaits_follower_ = false;
+  // A group's follower fetches too seldom during a pause, and may be busy because of other groups.
+  if (episode_->may_hand_over || context_.tenancy != nullptr) return;
+  for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
+    if (replica.priority == kPriorityNever || !IsVoterIn(*context_.core, replica.key)) continue;
+    Instant& from = awaited_from_.try_emplace(replica.key.id, now).first->second;
+    if (!replica.busy) from = now + kAwaitBusyAfter;
+    awaits_follower_ |= from <= now && now < from + kAwaitBusyFor;
+  }
 }
 
 // ---- Refusing ----
@@ -151,8 +191,7 @@ bool Admission::MayHandOver(Instant now) const {
   if (now - episode_->began < kLastsAfter) return true;
   if (now - episode_->began >= kHandOverWithin) return false;
   return std::ranges::any_of(context_.core->Progress(), [this](const raft::ReplicaProgress& replica) {
-    return !replica.busy && std::ranges::any_of(context_.core->voters(),
-                                                [&](const Voter& voter) { return voter.key.Matches(replica.key); });
+    return !replica.busy && IsVoterIn(*context_.core, replica.key);
   });
 }
 

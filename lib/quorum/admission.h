@@ -11,6 +11,8 @@
 #define QUORATE_QUORUM_ADMISSION_H_
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -49,6 +51,7 @@ class Admission {
     Instant began;
     Instant held_at;
     bool may_hand_over = true;
+    int64_t grown_to = 0;  // the window's records at `began`, if its growth has moved that
   };
 
   [[nodiscard]] SharedWindow* shared() const;  // null outside a host
@@ -56,6 +59,9 @@ class Admission {
   Workload OwnRoom(Instant now);
   Workload RoomOnHost(Instant now);
   void FinishBatches(Offset applied);
+  void NoteGrowth(Instant now);
+  void WatchFollowers(Instant now);
+  void EndEpisode();
   [[nodiscard]] bool MayHandOver(Instant now) const;
   [[nodiscard]] absl::Duration TimeNeeded(Instant now) const;
   void RefuseLateProposals(Instant now);
@@ -73,6 +79,8 @@ class Admission {
   bool is_full_ = false;
   double slower_trip_ = 0;  // of the last two, in seconds
   std::optional<Episode> episode_;
+  std::map<NodeId, Instant> awaited_from_;  // by voter, if it stays busy until then
+  bool awaits_follower_ = false;
   Instant look_at_;  // at the held proposals
   Instant overload_ends_at_ = Instant::Infinite();
 };

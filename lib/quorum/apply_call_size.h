@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 
 #include "absl/time/time.h"
 
@@ -29,8 +30,10 @@ class ApplyCallSize {
   void NoteCall(size_t records, absl::Duration took) {
     const int64_t ns = absl::ToInt64Nanoseconds(took);
     const int64_t record_ns = std::max<int64_t>(ns / static_cast<int64_t>(records), 1);
-    // A call that was cut down to one record says nothing against the larger calls before it.
-    record_ns_ = records_ == 1 ? std::min(record_ns_, record_ns) : record_ns;
+    // A call that was cut down to one record says nothing against the larger calls before it. Nor does a long one that
+    // has only the cost per call.
+    const bool costs_as_single = ns > kCallNs / 2 && std::abs(ns - single_ns_) < single_ns_ / 4;
+    record_ns_ = records_ == 1 || costs_as_single ? std::min(record_ns_, record_ns) : record_ns;
     if (records == 1) {
       single_ns_ = ns;
       long_calls_left_ = kLongCallsPerSingle;

@@ -168,6 +168,10 @@ void LeaderCaller::Step() {
     leader_ = leader;
     epoch_ = context_.core->epoch();
     for (auto& [id, call] : calls_) {
+      // An overloaded leader's successor would fill its window with the calls that were refused for lack of time.
+      const bool has_given_up =
+          ReasonOf(call.last_refusal) == Reason::kOverloaded && !call.awaits_result && call.wake_at == call.deadline;
+      if (has_given_up) continue;
       call.silences = 0;
       Requeue(id, call);
     }

@@ -11,6 +11,8 @@ constexpr Workload kColdWindow = {32, 256 << 10};
 constexpr int64_t kWindowGrowth = 8;
 // A round trip or a database's commit takes as long for a small batch. The window must span several, or it can't grow.
 constexpr double kFixedCostsPerWindow = 3;
+// If records are so much cheaper together than alone, the cost is per call, and the window spans twice as many calls.
+constexpr double kSavingOfBatches = 4;
 constexpr int64_t kFewBytes = 16 << 10;
 constexpr absl::Duration kPaceMemory = absl::Seconds(5);
 
@@ -77,7 +79,8 @@ Workload Window::Limit(bool fits_timeouts) const {
     return static_cast<int64_t>(std::clamp(amount + 0.5, static_cast<double>(least), static_cast<double>(most)));
   };
   const double committing = pace_.took - pace_.applying;
-  return {bounded((span(pace_.lone_record) + committing) * pace_.records / pace_.applying, 1,
+  const bool costs_per_call = pace_.records * pace_.lone_record > kSavingOfBatches * pace_.applying;
+  return {bounded((span((costs_per_call ? 2 : 1) * pace_.lone_record) + committing) * pace_.records / pace_.applying, 1,
                   kColdWindow.records + kWindowGrowth * pace_.most_records.value),
           bounded(span(pace_.few_bytes) * pace_.bytes / pace_.took, kColdWindow.bytes,
                   kColdWindow.bytes + kWindowGrowth * pace_.most_bytes.value)};

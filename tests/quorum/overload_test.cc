@@ -1,0 +1,175 @@
+// Tests three members whose state machines take virtual time, under loads that are uneven in one way each (M-73).
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "quorate/status.h"
+#include "quorum/quorum_cluster.h"
+#include "support/catch.h"
+#include "support/timed_apply.h"
+
+namespace quorate::quorum::overload {
+namespace {
+
+struct TimedThreads final : ExecutorFactory, testing::TimedApply {
+  TimedThreads(QuorumCluster* cluster, ExecutorFactory* executors)
+      : TimedApply([cluster](absl::Duration delay, Task task) {
+          cluster->executor().PostAt(cluster->clock().Now() + delay, std::move(task));
+        }),
+        inner(executors) {}
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    return name == "quorate-apply" ? Wrap(inner->MakeSerial(name)) : inner->MakeSerial(name);
+  }
+  ExecutorFactory* const inner;
+};
+
+struct Ends {
+  // Returns the callback of one more call.
+  auto Next() {
+    ++open;
+    return [this](const auto& result) {
+      --open;
+      ++(result.ok() ? succeeded : OutcomeOf(result.status()) == Outcome::kUnknown ? unknown : refused);
+    };
+  }
+
+  int open = 0;
+  int succeeded = 0;
+  int refused = 0;
+  int unknown = 0;
+};
+
+struct TimedTrio {
+  static constexpr std::array kIds = {1, 2, 3};
+
+  explicit TimedTrio(absl::Duration per_record) {
+    cluster.adjust_dependencies = [this](QuorumCluster::Member&, QuorumDependencies& dependencies) {
+      dependencies.executors = &threads.emplace_back(&cluster, dependencies.executors);
+    };
+    cluster.StartAll();
+    leader = cluster.AwaitLeader();
+    for (const int id : kIds) NodeOf(id).Write({.records = {"1"}}, nullptr);
+    RunFor(absl::Seconds(6));
+    for (const int id : kIds) {
+      ThreadOf(id).SlowDown(per_record);
+      cluster.At(id).machine->on_apply = [this, id](size_t count) { ThreadOf(id).Spend(cost(count)); };
+    }
+  }
+  ~TimedTrio() {
+    for (TimedThreads& each : threads) each.Recover();
+  }
+
+  QuorumNode& NodeOf(int id) { return *cluster.At(id).node; }
+  TimedThreads& ThreadOf(int id) { return threads[static_cast<size_t>(id) - 1]; }
+  void RunFor(absl::Duration span) { cluster.executor().RunFor(span); }
+  void Write(int id) { NodeOf(id).Write({.records = {"1"}}, writes.Next()); }
+  void WriteEverywhere(absl::Duration every, absl::Duration span) {
+    for (int64_t left = span / every; left > 0; --left, RunFor(every)) Write(static_cast<int>(left % 3) + 1);
+  }
+  // It costs as much as a record.
+  void Query() {
+    NodeOf(leader).ReadBarrier(absl::Seconds(5), [this, end = others.Next()](const absl::StatusOr<Offset>& barrier) {
+      if (barrier.ok()) ThreadOf(leader).Spend(1);
+      end(barrier);
+    });
+  }
+  bool ReportsOverload() {
+    return std::ranges::count(NodeOf(leader).Describe().problems, std::string("overloaded"), &HealthProblem::kind) > 0;
+  }
+
+  Ends writes;
+  Ends others;
+  std::function<size_t(size_t)> cost = std::identity();  // of a call with so many records
+  int leader = 0;
+  std::deque<TimedThreads> threads;
+  QuorumCluster cluster{3};  // is last, because its nodes end their calls
+};
+
+TEST_CASE("M-73: a patient caller's queue doesn't starve the callers with the default timeout", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(40));
+  for (int write = 0; write < 30; ++write) {
+    while (trio.others.open < 50)
+      trio.NodeOf(trio.leader).Write({.records = {"1"}, .timeout = absl::Minutes(1)}, trio.others.Next());
+    trio.Write(trio.leader);
+    trio.RunFor(absl::Milliseconds(400));
+  }
+  trio.RunFor(absl::Seconds(5));
+  CHECK(trio.writes.succeeded == 30);
+}
+
+TEST_CASE("M-73: a burst succeeds if Apply costs as much for many records as for one", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(400));
+  trio.cost = [](size_t) { return size_t{1}; };
+  if (GENERATE(false, true)) trio.WriteEverywhere(absl::Milliseconds(10), absl::Seconds(3));
+  trio.RunFor(absl::Seconds(10));
+  trio.writes = {};
+  for (int write = 0; write < 4000; ++write) trio.Write(trio.leader);
+  trio.RunFor(absl::Seconds(6));
+  CHECK(trio.writes.succeeded == 4000);
+}
+
+TEST_CASE("M-73: a window that spans several slow commits still fits into the timeout", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(20));
+  trio.cost = [](size_t records) { return 20 + records; };
+  trio.WriteEverywhere(absl::Milliseconds(10), absl::Seconds(20));
+  CHECK(trio.writes.succeeded >= 1000 / 2);
+  CHECK(trio.writes.unknown < 2000 / 100);
+}
+
+TEST_CASE("M-73: an overloaded leader waits for followers that are a little slower", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(52));
+  trio.ThreadOf(trio.leader).SlowDown(absl::Milliseconds(40));
+  trio.WriteEverywhere(absl::Milliseconds(20), absl::Seconds(26));
+  CHECK(trio.writes.succeeded >= 500 * 8 / 10);
+  CHECK(trio.writes.unknown < 1300 / 100);
+}
+
+TEST_CASE("M-73: an overloaded leader leaves a much slower follower behind", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(40));
+  trio.ThreadOf(trio.leader % 3 + 1).SlowDown(absl::Milliseconds(400));
+  for (int write = 0; write < 1000; ++write, trio.RunFor(absl::Milliseconds(20))) trio.Write(trio.leader);
+  CHECK(trio.writes.succeeded >= 500 * 8 / 10);
+}
+
+TEST_CASE("M-73: an overloaded quorum serves on after an election", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(40));
+  trio.WriteEverywhere(absl::Milliseconds(4), absl::Seconds(7));
+  trio.NodeOf(trio.leader).TransferLeadership(std::nullopt, absl::Seconds(5), nullptr);
+  trio.writes = {};
+  trio.WriteEverywhere(absl::Milliseconds(4), absl::Seconds(5));
+  CHECK(trio.cluster.Leader() != trio.leader);
+  CAPTURE(trio.writes.unknown);
+  CHECK(trio.writes.succeeded >= 125 / 2);
+}
+
+TEST_CASE("M-161: too many reads are refused, and hold up neither writes nor the leader", "[quorum][overload]") {
+  const absl::Duration cost = absl::Milliseconds(GENERATE(20, 150));
+  TimedTrio trio(cost);
+  const Epoch epoch = trio.NodeOf(trio.leader).Describe().epoch;
+  const int64_t capacity = absl::Seconds(12) / cost;
+  for (int read = 0; read < 2 * capacity; ++read, trio.RunFor(cost / 2)) {
+    trio.Query();
+    if (read % 40 == 0) trio.NodeOf(trio.leader).Write({{"1"}, {}, absl::Seconds(1)}, trio.writes.Next());
+  }
+  CHECK(trio.ReportsOverload());
+  CHECK(trio.others.succeeded >= capacity * 8 / 10);
+  trio.RunFor(absl::Seconds(5));
+  CHECK_FALSE(trio.ReportsOverload());
+  CHECK(trio.others.open == 0);
+  CHECK(trio.writes.open + trio.writes.refused + trio.writes.unknown == 0);
+  CHECK(trio.NodeOf(trio.leader).Describe().epoch == epoch);
+}
+
+TEST_CASE("M-161: a burst of reads that fits into their timeout succeeds", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(20));
+  for (int read = 0; read < 200; ++read) trio.Query();
+  trio.RunFor(absl::Seconds(5));
+  CHECK(trio.others.succeeded == 200);
+}
+
+}  // namespace
+}  // namespace quorate::quorum::overload
