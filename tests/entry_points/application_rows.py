@@ -9,6 +9,9 @@ from rig import CLIENT, IDS, Service, eventually, require
 from rows import NO_CLIENT, NO_DIGEST, NO_STATE_MACHINE, ROWS, Row, row
 
 NO_QUERY = {"host": "a host reads in a completion (the rows done_…)", "node": NO_STATE_MACHINE}
+NO_WATCHER = dict.fromkeys(("cluster", "node"), "the application gets no QuorumNode (the rows leadership_…)")
+INSIDE_OPEN = {"member": "the caller of Open runs it", "node": NO_STATE_MACHINE}
+OF_A_DATABASE = ("open", "commit", "database_sync", "probe", "checkpoint", "install")
 
 
 # ---- Each of these makes `sick` enter one callback
@@ -31,6 +34,18 @@ def query(service: Service, sick: int) -> None:
         service[CLIENT].send("read", 0, "bad")
 
 
+def read_there(service: Service, sick: int) -> None:
+    service[sick].send("read", 0, "all")
+
+
+def replace_another(service: Service, sick: int) -> None:
+    other = sick % len(IDS) + 1
+    service.wipe(other)
+    service.start(other)
+    eventually("a checkpoint begins",
+               lambda: service.has_struck(sick, "checkpoint_throws") or service.has_struck(sick, "checkpoint_hangs"))
+
+
 def halt(service: Service, sick: int) -> None:
     service.fault(sick, "done_throws")
     write_there(service, sick)
@@ -46,10 +61,12 @@ def restart_another(service: Service, sick: int) -> None:
 def bad_callback(fault: str, provoke: Callable[[Service, int], None] | None, effect: str, service: Service) -> None:
     """The others serve whatever the callback does. Without `provoke`, a start enters it."""
     service.partitions = 1
+    if fault.startswith(OF_A_DATABASE):
+        service.settings["sqlite"] = 1
     found_with_snapshots(service) if service.kind != "node" else service.found()
     sick, *others = service.leader_first()
     if provoke is None:
-        service.stop(sick)
+        service.wipe(sick) if fault.startswith("install") else service.stop(sick)
         service.launch(sick, fault).must()
         await_strike(service, sick, fault)
     else:
@@ -62,6 +79,8 @@ def bad_callback(fault: str, provoke: Callable[[Service, int], None] | None, eff
     elif effect != "a wait":
         service.await_alarm("in-sync", sick)
     service.fault(sick, fault, 0)
+    if fault == "probe_throws":  # a host probes once a minute
+        eventually("the probe passes again", lambda: service.passes(sick, "ready"), 90)
     if effect == "a halt":
         service.stop(sick)
         service.start(sick)
@@ -83,6 +102,14 @@ CALLBACKS = (
     ("validate", write_there, "nothing", "an alarm", {"node": NO_STATE_MACHINE}),
     ("on_fault", halt, "a halt", "a halt", {}),
     ("log", restart_another, "nothing", "a wait", {}),
+    ("watcher", None, "a halt", "an alarm", NO_WATCHER),
+    ("constructor", None, "a halt", "an alarm", INSIDE_OPEN),
+    ("open", None, "a halt", "an alarm", INSIDE_OPEN),
+    ("commit", write_elsewhere, "a halt", "an alarm", {"node": NO_STATE_MACHINE}),
+    ("database_sync", write_elsewhere, "a halt", "an alarm", {"node": NO_STATE_MACHINE}),
+    ("probe", read_there, "an alarm", "an alarm", {"node": NO_STATE_MACHINE}),
+    ("checkpoint", replace_another, "nothing", "an alarm", {"node": NO_STATE_MACHINE}),
+    ("install", None, "a halt", "an alarm", {"node": NO_STATE_MACHINE}),
 )
 for callback, provocation, if_throws, if_hangs, exceptions in CALLBACKS:
     for name, expected in ((f"{callback}_throws", if_throws), (f"{callback}_hangs", if_hangs)):

@@ -93,6 +93,7 @@ class HostEntry final : public EntryPoint {
     auto node = host_->OpenGroup(options, std::move(dependencies));
     if (!node.ok()) return;
     replica->node = *std::move(node);
+    replica->node->WatchLeadership([](const Leadership&) { Pass("watcher"); });
     Exchange(event.group, replica);
   }
   std::shared_ptr<Replica> Exchange(ClusterId group, std::shared_ptr<Replica> replica) {

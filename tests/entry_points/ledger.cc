@@ -64,6 +64,7 @@ void AppendFirstWord(absl::string_view record, std::string* words) {
 }
 
 ReplicaMachine NewLedger([[maybe_unused]] const std::string& database) {
+  Pass("constructor");
 #ifdef QUORATE_HAS_SQL_LEDGER
   if (!database.empty()) return NewSqlLedger(database);
 #endif

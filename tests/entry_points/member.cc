@@ -20,6 +20,7 @@ class MemberEntry final : public EntryPoint {
     auto member = QuorumMember::Open(std::move(options));
     if (!member.ok()) return member.status();
     member_ = *std::move(member);
+    member_->node()->WatchLeadership([](const Leadership&) { Pass("watcher"); });
     return absl::OkStatus();
   }
   absl::Status WaitUntilReady(absl::Duration timeout) override { return member_->WaitUntilReady(timeout); }

@@ -21,13 +21,16 @@ def elections(made: Service) -> int:
     return len(set(re.findall(r"event=leadership role=leader epoch=(\d+).*?( group=.*)?$", made.logs(), re.MULTILINE)))
 
 
-def measure(made: Service, factor: int, seconds: int) -> None:
+def measure(made: Service, factor: int, seconds: int) -> list[str]:
+    """Prints the figures, and returns the faults."""
     before = elections(made)
     require(before >= made.partitions, "the logs don't show the elections")
     began = time.monotonic()
     loads = [made[node].send("load", factor * CAPACITY // len(IDS), seconds, 10) for node in IDS]
-    eventually("health names the overload",
-               lambda: any("overload" in kind for node in IDS for kind in made.problems(node)))
+    kinds: set[str] = set()
+    while "overloaded" not in kinds and time.monotonic() < began + seconds:
+        time.sleep(1)
+        kinds = kinds.union(*map(made.problems, IDS))
     time.sleep(max(began + seconds + WINDOW_S - time.monotonic(), 0))
     after = tallies(made[1].ask("load", CAPACITY // 4, 2, 10).must())
     by_second = itertools.zip_longest(*(tallies(load.result().must()) for load in loads), fillvalue=(0, 0, 0))
@@ -36,10 +39,13 @@ def measure(made: Service, factor: int, seconds: int) -> None:
     moved = elections(made) - before
     print(f"{made.kind}, {made.partitions} partitions, {factor} times the capacity: "
           f"{sum(ok[:seconds]) / (seconds * CAPACITY):.0%} of it succeed, {least:.0%} in the worst {WINDOW_S} s; "
-          f"{sum(unknown) / sum(ok + refused + unknown):.2%} of the calls are unknown; {moved} elections", flush=True)
-    require(least >= 0.5, f"too few calls succeed: {ok}")
-    require(not any(any(failed) for _, *failed in after), f"calls fail after the overload: {after}")
-    require(moved <= max(1, made.partitions // 20), "the overload moves the leaders")
+          f"{sum(unknown) / sum(ok + refused + unknown):.2%} of the calls are unknown; {moved} elections\n"
+          f"  successes in each second: {ok}\n  unknown: {unknown}", flush=True)
+    checks = ((least >= 0.5, "too few calls succeed"),
+              ("overloaded" in kinds, f"health doesn't name the overload, but {kinds}"),
+              (not any(any(failed) for _, *failed in after), f"calls fail after the overload: {after}"),
+              (moved <= max(1, made.partitions // 20), "the overload moves the leaders"))
+    return [f"at {factor} times the capacity, {fault}" for holds, fault in checks if not holds]
 
 
 def main() -> None:
@@ -57,9 +63,11 @@ def main() -> None:
             made.found()
             for node in IDS:
                 made.fault(node, "apply_sleeps", min(made.partitions, CORES) * 1_000_000 // CAPACITY)
+            faults = []
             for factor in options.factors:
-                measure(made, factor, options.seconds)
+                faults += measure(made, factor, options.seconds)
                 made.await_in_sync()
+            require(not faults, "; ".join(faults))
 
 
 if __name__ == "__main__":

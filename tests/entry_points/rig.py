@@ -182,7 +182,8 @@ class Service:
 
     def wipe(self, node: int) -> None:
         self.stop(node)
-        shutil.rmtree(self.data(node))
+        for folder in self.folder.glob(f"data-{node}*"):  # with its databases
+            shutil.rmtree(folder)
 
     def fault(self, node: int, name: str, value: int = 1) -> None:
         self[node].ask("fault", name, value).must()

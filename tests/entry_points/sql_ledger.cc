@@ -1,3 +1,6 @@
+#include <utility>
+
+#include "faults.h"
 #include "ledger.h"
 #include "quorate/sqlite_state_machine.h"
 
@@ -16,6 +19,35 @@ class SqlLedger final : public SqliteStateMachine {
     std::string words;
     for (const std::vector<std::string>& row : *rows) AppendFirstWord(row.front(), &words);
     return words;
+  }
+
+  absl::StatusOr<OpenedDatabase> Open() override {
+    Pass("open");
+    return SqliteStateMachine::Open();
+  }
+  absl::StatusOr<std::unique_ptr<SnapshotSource>> CaptureSnapshot() override {
+    Pass("capture");
+    return SqliteStateMachine::CaptureSnapshot();
+  }
+  absl::Status Commit(absl::string_view note) override {
+    Pass("commit");
+    return SqliteStateMachine::Commit(note);
+  }
+  absl::Status Sync() override {
+    Pass("database_sync");
+    return SqliteStateMachine::Sync();
+  }
+  void Checkpoint(const std::string& directory, Done done) override {
+    Pass("checkpoint");
+    SqliteStateMachine::Checkpoint(directory, std::move(done));
+  }
+  absl::Status Install(const std::string& directory) override {
+    Pass("install");
+    return SqliteStateMachine::Install(directory);
+  }
+  absl::Status ProbeDatabaseFiles() override {
+    Pass("probe");
+    return SqliteStateMachine::ProbeDatabaseFiles();
   }
 
  private:
