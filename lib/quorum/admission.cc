@@ -176,12 +176,16 @@ void Admission::WatchFollowers(Instant now) {
   awaits_follower_ = false;
   // A group's follower fetches too seldom during a pause, and may be busy because of other groups.
   if (episode_->may_hand_over || context_.tenancy != nullptr) return;
+  bool are_all_behind = true;
   for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
     if (replica.priority == kPriorityNever || !IsVoterIn(*context_.core, replica.key)) continue;
     Instant& from = awaited_from_.try_emplace(replica.key.id, now).first->second;
     if (!replica.busy) from = now + kAwaitBusyAfter;
     awaits_follower_ |= from <= now && now < from + kAwaitBusyFor;
+    are_all_behind &= now >= from + kAwaitBusyFor + kAwaitBusyAfter;
   }
+  // Then no member could take over, so the leader pauses again.
+  if (are_all_behind) awaited_from_.clear();
 }
 
 // ---- Refusing ----

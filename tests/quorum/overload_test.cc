@@ -128,6 +128,17 @@ TEST_CASE("M-73: an overloaded leader waits for followers that are a little slow
   CHECK(trio.writes.unknown < 1300 / 100);
 }
 
+TEST_CASE("M-73: an overloaded leader lets its followers catch up after all have stalled", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(120));
+  trio.ThreadOf(trio.leader).SlowDown(absl::Milliseconds(40));
+  trio.WriteEverywhere(absl::Milliseconds(20), absl::Seconds(8));
+  for (const int id : TimedTrio::kIds) trio.ThreadOf(id).SlowDown(absl::Milliseconds(40));
+  trio.WriteEverywhere(absl::Milliseconds(20), absl::Seconds(15));
+  trio.writes = {};
+  trio.WriteEverywhere(absl::Milliseconds(20), absl::Seconds(5));
+  CHECK(trio.writes.unknown == 0);
+}
+
 TEST_CASE("M-73: an overloaded leader leaves a much slower follower behind", "[quorum][overload]") {
   TimedTrio trio(absl::Milliseconds(40));
   trio.ThreadOf(trio.leader % 3 + 1).SlowDown(absl::Milliseconds(400));
