@@ -122,6 +122,7 @@ class KeyRouterImpl final : public KeyRouter {
     uint64_t turn = 1;
     size_t guesses = 0;
     bool is_paused = false;
+    bool is_probing = false;  // one call tries the target, and the others wait
     std::optional<Instant> failing_since;
     std::optional<Instant> silent_since;
     Instant poll_at;
@@ -186,7 +187,8 @@ class KeyRouterImpl final : public KeyRouter {
   void CompleteWrites(Partition& partition);
   void Complete(KeyDone& done, size_t bytes, absl::StatusOr<Proposed> result);
   void Send(uint64_t number);
-  void SendAll(const Partition& partition);
+  void SendAll(Partition& partition);
+  void Probe(const PartitionPtr& partition);
   void WatchQuery(uint64_t number, Instant now);
   void OnResponse(uint64_t number, int attempt, const Response& response);
   void OnFailure(uint64_t number, const absl::Status& error);
@@ -402,7 +404,8 @@ void KeyRouterImpl::Send(uint64_t number) {
   if (partition.is_gone) return is_query ? Reroute(number) : Finish(number, TopicWasReplaced());
   if (is_query && call.turn != 0) return;  // WatchQuery decides
   const Instant now = Now();
-  if (partition.is_paused || now >= call.deadline || now < call.repeat_at.value_or(now)) return;
+  if (partition.is_paused || partition.is_probing) return;
+  if (now >= call.deadline || now < call.repeat_at.value_or(now)) return;
 
   KeyRequest request = RequestTo(partition, is_query ? KeyRequest::Kind::kQuery : KeyRequest::Kind::kWrite);
   if (is_query) {
@@ -424,7 +427,8 @@ void KeyRouterImpl::Send(uint64_t number) {
       [this, number, attempt = call.attempts](const Response& response) { OnResponse(number, attempt, response); });
 }
 
-void KeyRouterImpl::SendAll(const Partition& partition) {
+void KeyRouterImpl::SendAll(Partition& partition) {
+  partition.is_probing = false;
   const std::vector<uint64_t> numbers(partition.calls.begin(), partition.calls.end());
   for (const uint64_t number : numbers) {
     if (partition.calls.contains(number)) Send(number);
@@ -472,6 +476,7 @@ void KeyRouterImpl::OnResponse(uint64_t number, int attempt, const Response& res
     partition.target.epoch = std::max(partition.target.epoch, result->epoch);
     partition.failing_since.reset();
     partition.last_error = absl::OkStatus();
+    if (partition.is_probing) SendAll(partition);
   }
   // An earlier attempt's success counts too, because the session keeps the later attempts from applying.
   if (result.ok()) return Finish(number, std::move(result));
@@ -678,9 +683,22 @@ void KeyRouterImpl::Pause(const PartitionPtr& partition, absl::Duration pause) {
   if (std::exchange(partition->is_paused, true)) return;
   const auto resume = [this, partition] {
     partition->is_paused = false;
-    SendAll(*partition);
+    const bool knows_leader = RetryConditionOf(partition->last_error) == RetryCondition::kPendingOperation;
+    knows_leader ? SendAll(*partition) : Probe(partition);
   };
   inbox_->Post(resume, Now() + pause);
+}
+
+// A search for the leader would multiply the load if every call took part in it.
+void KeyRouterImpl::Probe(const PartitionPtr& partition) {
+  if (partition->calls.size() < 2 || partition->is_gone) return SendAll(*partition);
+  partition->is_probing = false;
+  Send(*partition->calls.begin());
+  partition->is_probing = true;
+  const auto send_others = [this, partition, turn = partition->turn] {
+    if (partition->turn == turn) SendAll(*partition);
+  };
+  inbox_->Post(send_others, Now() + kKeySweep);
 }
 
 // M-80: silence proves nothing, so the calls leave a target only when another replica names another leader.

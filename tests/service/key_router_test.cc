@@ -65,11 +65,11 @@ struct Servers final : RpcClient {
 };
 
 struct Routed {
-  Routed() {
+  explicit Routed(size_t window = 2) {
     auto rpc = std::make_unique<Servers>();
     servers = rpc.get();
     service::KeyRouterParts parts{&clock, &executors, std::move(rpc), {ServerAt(1), ServerAt(2)}};
-    parts.window = 2;
+    parts.window = window;
     router = service::KeyRouter::Create(std::move(parts)).value();
   }
   void Begin(absl::Duration timeout = absl::Seconds(10)) {
@@ -135,6 +135,23 @@ TEST_CASE_METHOD(Routed, "A write by key follows an election closely", "[key_rou
   servers->leader = {NodeId(3), Epoch(2)};
   CHECK(End(absl::Milliseconds(100)).ok());
   CHECK(servers->requests < 100);
+}
+
+TEST_CASE("One call searches for the leader, and the others follow it", "[key_router]") {
+  constexpr int kWrites = 20;
+  Routed routed(kWrites);
+  REQUIRE(routed.Write().ok());
+  routed.servers->leader = {};
+  int written = 0;
+  for (int i = 0; i < kWrites; ++i) {
+    service::KeyCall call{.topic = "carts", .records = {"record"}, .timeout = absl::Seconds(10)};
+    call.done = [&written](const Written& result) { written += result.ok() ? 1 : 0; };
+    routed.router->Call(std::move(call));
+  }
+  routed.executor.RunFor(absl::Milliseconds(400));
+  CHECK(routed.servers->requests < 100);
+  routed.servers->leader = {NodeId(3), Epoch(2)};
+  CHECK(routed.executor.RunUntilTrue([&] { return written == kWrites; }, absl::Milliseconds(100)));
 }
 
 TEST_CASE_METHOD(Routed, "Writes with short timeouts still leave a frozen leader", "[key_router]") {
