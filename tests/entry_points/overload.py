@@ -10,7 +10,7 @@ import re
 import time
 
 from load_rows import tallies
-from rig import IDS, Service, eventually, require, service
+from rig import IDS, Service, require, service
 
 CAPACITY = 200  # records a second
 CORES = 4  # as in faults.cc
