@@ -111,8 +111,12 @@ void Operator::NoteCommitted() {
 bool Operator::HasCopy(const PartitionId& id, StoreInstance& instance) {
   const std::map<NodeId, QuorumDescription>& views = store_.Views(id);
   const auto view = views.find(NodeId(instance.host()));
-  return view != views.end() && !instance.is_frozen() && view->second.applied_end >= committed_[id] &&
-         std::ranges::count(VoterKeysIn(store_.ledger().At(id).last_led), view->second.self) > 0;
+  if (view == views.end() || instance.is_frozen()) return false;
+  const QuorumDescription& own = view->second;
+  const QuorumDescription& led = store_.ledger().At(id).last_led;
+  // A leader can change the voters and leave between two observations.
+  const QuorumDescription& newer = own.high_watermark > led.log_end ? own : led;
+  return own.applied_end >= committed_[id] && std::ranges::count(VoterKeysIn(newer), own.self) > 0;
 }
 
 void Operator::CheckCopies(const StoreInstance& asked) {

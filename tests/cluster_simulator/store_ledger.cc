@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "metadata/raft_groups.h"
 #include "quorate/status.h"
 
 namespace quorate::cluster_simulator {
@@ -123,6 +124,11 @@ void StoreLedger::OnImage(const MetadataImage& image) {
   for (auto& [id, group] : groups_) {
     if (image.FindPartition(id.topic, id.partition).has_value()) {
       group.listed_after = recoveries_;
+      const metadata::RaftGroupRecord* const record = metadata::FindRaftGroup(image, id);
+      if (record == nullptr || !record->founders.front().directory.is_zero()) continue;
+      for (const ReplicaKey& voter : VoterKeysIn(group.last_led)) {
+        if (!group.stored.contains(voter) && !group.deleted.contains(voter)) group.forgotten_founders.insert(voter);
+      }
     } else if (group.listed_after == recoveries_) {
       group.is_topic_deleted = true;
     }
@@ -133,13 +139,17 @@ void StoreLedger::OnReplica(const PartitionId& id, const QuorumDescription& view
   Group& group = At(id);
   group.stored.insert(view.self);
   group.deleted.erase(view.self);  // a crash can undo a deletion
+  group.forgotten_founders.erase(view.self);
   group.epoch = std::max(group.epoch, view.epoch);
   if (group.is_recovered) return;
   if (view.role == ReplicaRole::kLeader && view.epoch >= group.last_led.epoch) {
     group.last_led = view;
     group.is_led = true;
-    // A new disk gets its seat only after the old one's removal.
-    if (lost_.empty() && !group.is_rolled_back && view.voters.size() < *factors_.begin())
+    // A new disk gets its seat only after the old one's removal. So does a forgotten founder (guarantees.md).
+    if (view.voters.size() >= *factors_.begin()) group.forgotten_founders.clear();  // OnImage finds those that remain
+    std::set<ReplicaKey> seats = group.forgotten_founders;
+    for (const ReplicaStatus& voter : view.voters) seats.insert(voter.key);
+    if (lost_.empty() && !group.is_rolled_back && seats.size() < *factors_.begin())
       report_->Violate("keeps-voters", absl::StrCat(group.name, " has only ", view.voters.size(), " voters"));
   }
   // The operator may recover a group that was rolled back. A fork then shows in its writes.

@@ -37,6 +37,8 @@ class StoreLedger {
     std::set<ReplicaKey> stored;   // the replicas that were seen, and still exist
     std::set<ReplicaKey> deleted;  // by their instances
     int listed_after = 0;          // the metadata had the topic after so many recoveries
+    // Founders that hadn't begun when a recovery forgot the topic, and haven't been replaced since.
+    std::set<ReplicaKey> forgotten_founders;
     bool is_topic_deleted = false;
     bool has_lost_replica = false;
     bool is_recovered = false;  // by the operator, which may lose writes; only its progress is checked from then on
