@@ -49,8 +49,10 @@ class StoreEvents {
     store_.set_traffic(false);
     store_.Require("leaves-nothing", [this] { return store_.Leftover(); });
     for (const PartitionId& id : store_.Partitions()) store_.RequireService("writable", id, store_.At(AnyHosts(1)[0]));
-    if (!report_.failed() && seed % 6 == 4)
-      CheckOverload(cluster_, store_, store_.At(AnyHosts(1)[0]), Pick(random_, {2, 10}));
+    if (!report_.failed() && seed % 6 == 4) {
+      const int factor = Pick(random_, {2, 10});
+      CheckOverload(cluster_, store_, store_.At(AnyHosts(1)[0]), factor);
+    }
     if (!report_.failed()) ServeWithoutControllers();
   }
 
@@ -224,7 +226,11 @@ class StoreEvents {
     StartAll();
     store_.AwaitControllers();
     UnregisterLostInstances(cluster_, store_);
-    if (random_.Below(2) == 0) Apply(Pick(random_, {kCrash, kPause, kIsolate}), store_.At(AnyHosts(1)[0]));
+    if (random_.Below(2) == 0) {
+      // Compilers differ in the order of arguments, so a call has one draw.
+      StoreInstance& victim = store_.At(AnyHosts(1)[0]);
+      Apply(Pick(random_, {kCrash, kPause, kIsolate}), victim);
+    }
     Pause({0, 1000, 5000});
     store_.ledger().OnConfirming();
     store_.Require("recovers", [this] {
