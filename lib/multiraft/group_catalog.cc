@@ -267,6 +267,13 @@ void GroupCatalog::Recover(const ClusterId& group, bool accept_loss, Done done, 
     // Both are in the shared log at once, and stay there when the stores end. Sync reports the outcome.
     if (found->reset_log_to.has_value()) stores->log->ResetTo(*found->reset_log_to, [](const absl::Status&) {});
     stores->log->Append({*batch}, [](const absl::StatusOr<Offset>&) {});
+    // A removed replica is a voter again. The watcher must hear of its next removal, and no more of the last one.
+    parts_.application->Post([this, group, replica = stores->definition.directory] {
+      const auto told = told_.find(group);
+      if (told != told_.end() && told->second.directory == replica) told->second.kind = GroupEvent::Kind::kAdded;
+      const SharedLog::Change change(*parts_.log);
+      displaced_.erase(replica);
+    });
     return absl::OkStatus();
   }();
   status.ok() ? Sync(std::move(done)) : std::move(done)(std::move(status));

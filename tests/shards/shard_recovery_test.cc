@@ -230,7 +230,7 @@ TEST_CASE("After a recovery, an observer with the best log passes it on (M-205)"
     host(2)->FindPort(group)->Invite(NodeId(3));
     return host(3)->catalog().LogEndOf(group) == host(2)->catalog().LogEndOf(group);
   }));
-  const bool is_removed = GENERATE(false, true);
+  const auto [is_removed, loses_voter] = GENERATE(table<bool, bool>({{false, false}, {true, false}, {true, true}}));
   if (is_removed) {
     // A process without current metadata deletes nothing.
     site.running.erase(3);
@@ -260,7 +260,15 @@ TEST_CASE("After a recovery, an observer with the best log passes it on (M-205)"
         {{.name = std::string(kUnconfirmedRecoveryFeature), .level = 0, .allow_downgrade = true}}, false));
     REQUIRE_FALSE(testing::WaitUntil([&] { return host(3)->catalog().Groups().empty(); }, absl::Seconds(1)));
   }
+  if (loses_voter) fs::remove_all(site.Files(2).path);
   site.Join({2});
+  if (loses_voter) {
+    // The removed replica becomes the voter, and is then removed a second time.
+    REQUIRE(Soon([&] {
+      return RecoverPartition(*site.Admin(), DescribeRaftPartitions(*site.Admin(), "t").value().at(0)).ok();
+    }));
+    RequireOk(site.Admin()->AlterReassignments({{{"t", 0}, std::vector{NodeId(2)}}}, true).value().at(0).status);
+  }
   REQUIRE(site.Count(2) == "3");
   CHECK(Soon([&] { return site.node(1).image()->FindPartition(site.topic(), 0)->leader == NodeId(2); }));
   CHECK(Soon([&] { return !node::RaftPlaneOf(*site.running.at(3))->IsMarked({site.topic(), 0}); }));
