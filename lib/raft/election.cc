@@ -8,6 +8,23 @@
 #include "raft/vote_rules.h"
 
 namespace quorate::raft {
+namespace {
+
+// A host's links report dead voters, so a silent one is probably storing its vote. A new round would make it store
+// another. The wait ends with the fetch timeout, and applies only where that exceeds every election timeout.
+bool AwaitsSlowVote(const CoreState& state, const Candidate& role) {
+  const QuorumTimeouts& timeouts = state.config.timeouts;
+  if (!state.config.links_are_monitored || timeouts.fetch <= 2 * timeouts.election) return false;
+  if (role.backing_off || state.now - role.round.began >= timeouts.fetch) return false;
+  bool awaits = false;
+  for (const VoteTally::Ballot& ballot : role.round.tally.ballots()) {
+    if (ballot.answer == VoteTally::Answer::kRefused) return false;
+    awaits |= ballot.answer == VoteTally::Answer::kNone && !state.peers.unreachable().contains(ballot.voter.id);
+  }
+  return awaits;
+}
+
+}  // namespace
 
 // ---- Asking -----------------------------------------------------------------------------------------
 
@@ -117,7 +134,9 @@ void Elections::RunTimersOf(Prospective& role) {
 void Elections::RunTimersOf(Candidate& role) {
   if (state_.SaysNothingNew()) return;
   if (state_.now >= role.round.resend_at) AskForVotes(role.round);
-  if (state_.now >= role.election_deadline) roles_.BecomeProspective();
+  if (state_.now < role.election_deadline) return;
+  if (!AwaitsSlowVote(state_, role)) return roles_.BecomeProspective();
+  role.election_deadline = state_.now + state_.timing.Resend();
 }
 
 void Elections::RunTimersOf(Resigned& role) {

@@ -58,9 +58,12 @@ void Following::RunTimersOf(Follower& role) {
   if (state_.now >= joining_.wish().ask_at) joining_.SendWish();
   if (!role.session.has_value()) return;
   if (state_.now >= snapshot_fetch_.ask_at()) snapshot_fetch_.AskForPiece();
+  // On a host, each response causes two events. If both could fetch needlessly, the fetches would multiply.
+  const bool may_repeat = !state_.config.links_are_monitored || state_.now > role.session->last_sent;
   if (role.session->reopen_at.has_value()) {
     if (state_.now >= *role.session->reopen_at) link_.OpenSession(role);
-  } else if (state_.now - role.session->last_sent >= state_.timing.KeepAlive() || QUORATE_BUGGIFY("needless-fetch")) {
+  } else if (state_.now - role.session->last_sent >= state_.timing.KeepAlive() ||
+             (QUORATE_BUGGIFY("needless-fetch") && may_repeat)) {
     // Nothing new to acknowledge: this asks for a sign of life, and repeats what may have been lost.
     link_.SendFetch(role);
   } else if (state_.now >= link_.BusyNoticeAt(role)) {

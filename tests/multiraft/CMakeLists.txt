@@ -15,14 +15,17 @@ quorate_optimize_lightly(quorate-host-sim)
 
 add_test(NAME host_simulator COMMAND quorate-host-sim --first 1 --last 4 --twice)
 add_test(NAME host_simulator_long COMMAND quorate-host-sim --first 5 --last 20 --twice)
+# This seed makes needless fetches at the highest rate.
+add_test(NAME host_simulator_fetches COMMAND quorate-host-sim --first 7206)
 add_test(NAME host_simulator_mutants COMMAND quorate-host-sim --mutants)
-set_tests_properties(host_simulator PROPERTIES LABELS simulator)
+set_tests_properties(host_simulator host_simulator_fetches PROPERTIES LABELS simulator)
 set_tests_properties(host_simulator_mutants PROPERTIES LABELS "simulator;mutants")
 set_tests_properties(host_simulator_long PROPERTIES LABELS "simulator;long")
-quorate_timeout("host_simulator;host_simulator_long;host_simulator_mutants" 600)
+quorate_timeout("host_simulator;host_simulator_fetches;host_simulator_long;host_simulator_mutants" 600)
 
 add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
-set_tests_properties(host_simulator_sick PROPERTIES LABELS simulator)
+add_test(NAME host_simulator_slow_voter COMMAND quorate-host-sim --sick --first 7349)
+set_tests_properties(host_simulator_sick host_simulator_slow_voter PROPERTIES LABELS simulator)
 add_test(NAME host_simulator_load COMMAND quorate-host-sim --load --first 0 --last 13)
 set_tests_properties(host_simulator_load PROPERTIES LABELS simulator)
 quorate_timeout(host_simulator_load 600)
@@ -36,7 +39,7 @@ quorate_optimize_lightly(sick_host)
 add_test(NAME sick_hosts COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sick_hosts.py $<TARGET_FILE:sick_host>
   --groups 30 --callers 2 --seconds 0.2 --patience 120 --ways hung_disk narrow_link blocked_sink)
 set_tests_properties(sick_hosts PROPERTIES LABELS long)
-quorate_timeout("host_simulator_sick;sick_hosts" 600)
+quorate_timeout("host_simulator_sick;host_simulator_slow_voter;sick_hosts" 600)
 
 # One round of each kind. The hosts are the benchmark's.
 if(QUORATE_BUILD_BENCH AND QUORATE_GRPC)

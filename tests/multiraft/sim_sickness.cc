@@ -169,8 +169,18 @@ class Ward {
   void CheckThatItStillVotes() {
     load_->runs = false;
     const int victim = (patient_ + 1) % world_.host_count();
+    const int64_t before = Epochs();
     world_.Kill(victim, testing::Survival::kAll, true, absl::InfiniteDuration());
-    WriteToEach(world_);
+    // A commit waits for several operations of the slow disk, which can outlast the default timeout.
+    const Proposal proposal{.records = {"nothing"}, .timeout = absl::Seconds(90)};
+    const auto missing = std::make_shared<int>(world_.group_count());
+    for (auto& [group, replica] : world_.hosts[(victim + 1) % world_.host_count()].replicas)
+      replica.node->Write(proposal, [missing](const absl::StatusOr<Proposed>& done) { *missing -= done.ok() ? 1 : 0; });
+    if (!world_.RunUntil([&] { return *missing == 0; }, proposal.timeout))
+      world_.Fail(absl::StrCat(*missing, " groups take no write with a slow voter"));
+    const std::string cost = absl::StrCat("a slow voter costs ", Epochs() - before, " elections");
+    world_.Say(cost);
+    if (Epochs() - before > world_.group_count()) world_.Fail(cost);
     world_.hosts[victim].down_until = Instant();
   }
 
