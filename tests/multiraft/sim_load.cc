@@ -60,10 +60,10 @@ class LoadScene {
     });
   }
 
-  void CheckOverload(absl::Duration per_write, int factor, int elections_max = 0) {
+  void CheckOverload(absl::Duration per_write, int factor) {
     const int64_t before = SumOfEpochs(world_);
     if (const std::string fault = trial_.Run(per_write, factor, periods_); !fault.empty()) world_.Fail(fault);
-    if (const int64_t elections = SumOfEpochs(world_) - before; elections < 0 || elections > elections_max)
+    if (const int64_t elections = SumOfEpochs(world_) - before; elections != 0)
       world_.Fail(absl::StrCat("overload alone causes ", elections, " elections"));
   }
 
@@ -74,10 +74,7 @@ class LoadScene {
         absl::StrCat("load: a record takes ", absl::FormatDuration(per_record), callers_.empty() ? "" : "; Write"));
     // No two machines are equally fast.
     for (SimHost& sim : world_.hosts) sim.apply->SlowDown(per_record - world_.Draw(per_record / 50), kApplyThreads);
-    // The other hosts' leaders don't wait for the slowest host, whose lag therefore grows until it is a slow leader.
-    // One hand-over, and the balancer's move in return, are no stream.
-    const int elections_max = world_.group_count() > 1 ? 2 : 0;
-    CheckOverload(per_record / std::min(world_.group_count(), kApplyThreads), factor, elections_max);
+    CheckOverload(per_record / std::min(world_.group_count(), kApplyThreads), factor);
   }
 
   void CheckNarrowLinks() {
