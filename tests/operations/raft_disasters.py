@@ -128,7 +128,7 @@ def deleted_log(instances: Instances, client: Client) -> None:
     use_default_addresses(instances)
     move_first_partition(instances, 1, 2, 4)
     shutil.rmtree(instances.data(4) / "quorate-raft" / "log")
-    wait_until("health reports it", lambda: "directory_gone" in str(instances.problems()))
+    wait_until("health reports it", lambda: "log was deleted" in str(instances.problems().get("raft_host_unwell")))
     instances.kill(4)
     shutil.rmtree(instances.data(4) / "quorate-raft")
     instances.start(4)
