@@ -27,7 +27,7 @@ struct TimedThreads final : ExecutorFactory, testing::TimedApply {
   ExecutorFactory* const inner;
 };
 
-struct Ends {
+struct CallEnds {
   // Returns the callback of one more call.
   auto Next() {
     ++open;
@@ -81,8 +81,8 @@ struct TimedTrio {
     return std::ranges::count(NodeOf(leader).Describe().problems, std::string("overloaded"), &HealthProblem::kind) > 0;
   }
 
-  Ends writes;
-  Ends others;
+  CallEnds writes;
+  CallEnds others;
   std::function<size_t(size_t)> cost = std::identity();  // of a call with so many records
   int leader = 0;
   std::deque<TimedThreads> threads;
