@@ -53,7 +53,7 @@ class FreshSeeds(unittest.TestCase):
 
     def test_help_that_lists_no_flags_is_an_error(self) -> None:
         self.stand_in("host").write_text("#!/bin/sh\n")
-        self.assertIn("--help doesn't list --last", self.run_seeds("--minutes 0", 1))
+        self.assertRegex(self.run_seeds("--minutes 0", 1), "--help doesn't list .*--last")
 
     def test_no_seed_repeats(self) -> None:
         for _ in range(2):
