@@ -39,7 +39,7 @@ void DiskWatch::Measure() {
 // doesn't bound what waits for a slow disk, because a batch frees its credit when it arrives.
 bool DiskWatch::MustPause() const {
   const DiskRoom& room = context_.disk_room;
-  return (measuring_ && log_.logged_bytes() >= room.outrun_at()) || log_.bytes_in_flight() >= room.UnwrittenBytesMax();
+  return (measuring_ && log_.logged_bytes() >= room.overdue_at()) || log_.bytes_in_flight() >= room.UnwrittenBytesMax();
 }
 
 void DiskWatch::SwitchPause() {

@@ -38,6 +38,7 @@ simulator_test(simulator_disasters_long TIMEOUT 900 ARGUMENTS --seeds 1..${QUORA
 simulator_test(simulator_slow TIMEOUT 900 ARGUMENTS --seeds 1..12 --slow)
 simulator_test(simulator_full TIMEOUT 900 ARGUMENTS --seeds 1..30 --full)
 simulator_test(simulator_full_in_burst TIMEOUT 900 ARGUMENTS --seeds 353..353 --full)
+simulator_test(simulator_full_behind_snapshot TIMEOUT 900 ARGUMENTS --seeds 20821001357..20821001357 --full)
 simulator_test(simulator_full_stranded TIMEOUT 900 ARGUMENTS --seeds 20821000469..20821000469 --full)
 simulator_test(simulator_rot TIMEOUT 900 ARGUMENTS --seeds 1..20 --rot)
 quorate_label(TESTS simulator_long simulator_disasters_long LABELS long)
