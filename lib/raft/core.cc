@@ -142,6 +142,9 @@ class CoreImpl final : public Core {
   size_t TrimTail(Offset end) override { return state_.log.TrimTail(end); }
 
  private:
+  // A lagging host takes back a part of each heartbeat's time, which is less than this.
+  static constexpr absl::Duration kStandstillMax = absl::Milliseconds(250);
+
   // The core's own time lags the driver's by CoreConfig::time_lost.
   Instant OwnTime(Instant now);
   std::optional<Instant> ForDriver(std::optional<Instant> own) const;
@@ -161,7 +164,8 @@ class CoreImpl final : public Core {
   CoreState state_;
   Roles roles_{state_, protocol_};
   Protocol protocol_{state_, roles_};
-  absl::Duration lost_;  // CoreConfig::time_lost at the last event
+  absl::Duration lost_;           // CoreConfig::time_lost at the last event, without `lost_too_late_`
+  absl::Duration lost_too_late_;  // what the core had counted before it was reported as lost
   RoundTrips round_trips_;
 
   // As the driver last saw it, to tell whether leadership changed.
@@ -275,7 +279,13 @@ void CoreImpl::RunTimers() {
 
 Instant CoreImpl::OwnTime(Instant now) {
   if (!state_.config.time_lost) return now;
-  lost_ = state_.config.time_lost();
+  lost_ = state_.config.time_lost() - lost_too_late_;
+  // A driver reports a freeze only after it. A core that has had an event in between has counted that time already.
+  // Its clock would otherwise stand still for as long again, and no timer would run.
+  if (const absl::Duration ahead = state_.now - (now + -lost_); ahead > kStandstillMax) {
+    lost_too_late_ += ahead;
+    lost_ -= ahead;
+  }
   return now + -lost_;
 }
 
