@@ -115,6 +115,16 @@ void Admission::NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> ba
 
 // ---- Finishing ----
 
+// A new leader's first batches may hold nothing but repetitions of what its predecessor has appended.
+void Admission::NoteSkipped(Offset end, int64_t records) {
+  const auto batch = std::ranges::lower_bound(batches_, end, {}, &OpenBatch::end);
+  if (batch == batches_.end() || batch->end != end) return;
+  records = std::min(records, batch->trip.left.records);
+  batch->trip.left.records -= records;
+  open_.records -= records;
+  if (shared() != nullptr) batch->ticket.trip.left.records -= records;
+}
+
 void Admission::AfterEvents(Offset applied) {
   context_.turns.End(Work::kWindow);
   if (batches_.empty() && !episode_.has_value()) return;

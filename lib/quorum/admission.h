@@ -34,6 +34,8 @@ class Admission {
   bool MayAppend();
   [[nodiscard]] Workload room() const { return room_; }
   void NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch);
+  // So many records of the batch that ends at `end` cost the state machine nothing, and so say nothing about its pace.
+  void NoteSkipped(Offset end, int64_t records);
   // Call it after every few events, with the state machine's position.
   void AfterEvents(Offset applied);
   [[nodiscard]] Instant NextDeadline() const;

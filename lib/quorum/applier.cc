@@ -139,6 +139,7 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
   if (!proposals.ok()) return proposals.status();
   parts_.owner->SessionsAreUsed();
   if (waiting != nullptr) waiting->results.resize(batch.record_count());
+  size_t skipped_records = 0;
   for (const LoggedProposal& proposal : *proposals) {
     if (proposal.records.empty()) {
       absl::StatusOr<Proposed> opened = Proposed{proposal.session_number, batch.epoch(), {std::string()}};
@@ -152,6 +153,7 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
       if (waiting != nullptr && proposal.id->session == kDigestMarkSession) marks_.push_back(proposal.id->sequence);
       if (std::optional<absl::StatusOr<Proposed>> response = sessions_.Admit(*proposal.id, proposal.offset)) {
         if (waiting != nullptr) skipped_.emplace(proposal.offset, Skipped{*proposal.id, *std::move(response)});
+        skipped_records += proposal.records.size();
         continue;
       }
       sessions_.Remember(*proposal.id, {proposal.offset, batch.epoch()});
@@ -164,6 +166,8 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
       admitted_.push_back({*proposal.id, proposal.offset, batch.epoch(), {results, proposal.records.size()}});
     }
   }
+  if (skipped_records > 0 && waiting != nullptr && !waiting->waiters.empty())
+    parts_.owner->SkipsRecords(batch.end_offset(), static_cast<int64_t>(skipped_records));
   return absl::OkStatus();
 }
 

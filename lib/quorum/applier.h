@@ -42,6 +42,8 @@ class Applier {
     // The records below `end` are applied, and more follow at once. Inside a batch, the state may show half a proposal.
     virtual void BetweenCalls(Offset end, bool is_inside_batch) = 0;
     virtual void SessionsAreUsed() = 0;
+    // So many records of this leader's batch that ends at `end` don't reach the state machine, such as repetitions.
+    virtual void SkipsRecords(Offset end, int64_t records) = 0;
     // The state reflects exactly the records below `end`, whose last batch has a comparison's mark (digest_orders.h).
     virtual void ReachedMark(uint64_t token, Offset end) = 0;
     // A snapshot would shorten the database's note.

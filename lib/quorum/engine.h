@@ -159,6 +159,7 @@ class Engine final {
   void Applied(Offset end) { feed_.Applied(end); }
   void Progressed() { feed_.Progressed(); }
   void Reached(Offset end) { feed_.Reached(end); }
+  void NoteSkipped(Offset end, int64_t records) { calls_.admission().NoteSkipped(end, records); }
   void Loaded(LogPosition position) { feed_.Loaded(position); }
   [[nodiscard]] Offset applied_end() const { return feed_.applied_end(); }
   [[nodiscard]] Offset high_watermark() const;

@@ -157,6 +157,27 @@ TEST_CASE("M-73: an overloaded quorum serves on after an election", "[quorum][ov
   CHECK(trio.writes.succeeded >= 125 / 2);
 }
 
+TEST_CASE("M-73: repetitions, which cost nothing, don't widen the window", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(40));
+  QuorumNode& leader = trio.NodeOf(trio.leader);
+  SessionId session;
+  leader.OpenSession(absl::Seconds(5), [&](absl::StatusOr<SessionId> opened) { session = opened.value(); });
+  trio.RunFor(absl::Seconds(1));
+  const auto propose = [&](uint64_t from, uint64_t to) {
+    for (uint64_t sequence = from; sequence < to; ++sequence)
+      leader.Propose({.records = {"1"}, .id = ProposalId{session, sequence, 0}}, trio.writes.Next());
+  };
+  propose(0, 30);
+  trio.RunFor(absl::Seconds(10));
+  propose(0, 30);
+  trio.RunFor(absl::Milliseconds(100));
+  REQUIRE(trio.writes.succeeded == 60);
+  propose(30, 250);
+  trio.RunFor(absl::Seconds(6));
+  CHECK(trio.writes.succeeded >= 60 + 125 / 2);
+  CHECK(trio.writes.unknown == 0);
+}
+
 TEST_CASE("M-161: too many reads are refused, and hold up neither writes nor the leader", "[quorum][overload]") {
   const absl::Duration cost = absl::Milliseconds(GENERATE(20, 150));
   TimedTrio trio(cost);
