@@ -22,6 +22,7 @@ Vitals Checkup::Beat(int64_t upkeep_beats) {
   vitals.backlog = pause_.MeasureBacklog(parts_.ports->unapplied, parts_.ports->applied.exchange(0));
   vitals.is_overloaded = window.TakeOverload();
   window.SetPaused(pause_.Beat(vitals, peers));
+  window.SetSharedLag(pause_.shared_lag());
   congestion_.Beat(vitals, peers);
   if (congestion_.wants_no_leaders()) vitals.condition = std::max(vitals.condition, Condition::kRecovering);
   oldest_work_ms_ = absl::ToInt64Milliseconds(vitals.oldest_work);

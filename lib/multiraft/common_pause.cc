@@ -41,6 +41,7 @@ bool CommonPause::Beat(const Vitals& own, absl::Span<const Witness> peers) {
   }
   // An early pause would hide the lag by which slow leaders are found.
   const bool may_pause = now_ < overloaded_until_ && now_ - strained_since_ >= quorum::kHandOverWithin;
+  shared_lag_ = may_pause ? std::min(own.backlog, kBacklogGapMax) : absl::ZeroDuration();
   const bool has_paused = std::exchange(pauses_, may_pause && wait_.Watch(now_, hosts));
   if (!may_pause) {
     wait_ = {};

@@ -25,6 +25,8 @@ class CommonPause {
   absl::Duration MeasureBacklog(int64_t unapplied, int64_t applied);
   // Returns whether this host's leaders pause.
   bool Beat(const Vitals& own, absl::Span<const Witness> peers);
+  // This host's backlog while it keeps in step with a similar one, up to the gap that the pauses allow. Otherwise zero.
+  [[nodiscard]] absl::Duration shared_lag() const { return shared_lag_; }
 
  private:
   const absl::Duration beat_;
@@ -38,6 +40,7 @@ class CommonPause {
   Instant overloaded_until_;
   quorum::FollowerWait wait_;
   bool pauses_ = false;
+  absl::Duration shared_lag_;
 };
 
 }  // namespace quorate::multiraft

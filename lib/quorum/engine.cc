@@ -20,6 +20,7 @@
 #include "quorum/observed_problems.h"
 #include "quorum/own_endpoints.h"
 #include "quorum/recover.h"
+#include "quorum/shared_window.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
@@ -153,6 +154,7 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
     config.has_one_life = tenancy->assurances().has_one_life;
     config.leads_until = tenancy->assurances().leads_until;
     config.time_lost = [tenancy] { return tenancy->time_lost(); };
+    config.shared_lag = [tenancy] { return tenancy->resources().window().shared_lag(); };
     config.push_room = [tenancy](NodeId peer) { return tenancy->PushRoom(peer); };
     config.is_host_down = [tenancy](NodeId peer) { return tenancy->IsHostDown(peer); };
   }

@@ -53,7 +53,8 @@ Instant SlowLeader::Deadline() const {
 std::optional<SlowPart> SlowLeader::FindSlowPart(const Leader& role) const {
   if (role.disks_elsewhere.AreAheadOf(state_.disk_wait, state_.now, slow_write_)) return SlowPart::kDisk;
   const bool is_watched = state_.config.timeouts.apply_stall > absl::ZeroDuration();
-  if (candidacy_.apply_stalled() || (is_watched && candidacy_.IsFarBehind())) return SlowPart::kStateMachine;
+  if (candidacy_.apply_stalled() || (is_watched && candidacy_.backlog().Lag(state_.now) >= SlowLag()))
+    return SlowPart::kStateMachine;
   return std::nullopt;
 }
 
@@ -64,6 +65,11 @@ bool SlowLeader::IsReady(const Leader& role, const ReplicaKey& voter, std::optio
   if (slow == SlowPart::kDisk && replica->durable_end() <= state_.log.durable_end()) return false;
   // A voter that lacks the records has nothing to apply, and so isn't busy however slow it is.
   return replica->last_caught_up.has_value() && state_.now - *replica->last_caught_up < 2 * state_.timing.Fetch();
+}
+
+// Overloaded hosts take turns at being ahead, so one group's follower can be ready for seconds by chance.
+absl::Duration SlowLeader::SlowLag() const {
+  return state_.config.shared_lag ? kSlowLag + state_.config.shared_lag() : kSlowLag;
 }
 
 absl::Duration SlowLeader::Patience() const { return kFirstPatience * (int64_t{1} << (2 * attempts_)); }

@@ -37,6 +37,7 @@ class SlowLeader {
  private:
   [[nodiscard]] std::optional<SlowPart> FindSlowPart(const Leader& role) const;
   [[nodiscard]] bool IsReady(const Leader& role, const ReplicaKey& voter, std::optional<SlowPart> slow) const;
+  [[nodiscard]] absl::Duration SlowLag() const;
   [[nodiscard]] absl::Duration Patience() const;
 
   const CoreState& state_;

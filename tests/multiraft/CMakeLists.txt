@@ -28,8 +28,10 @@ add_test(NAME host_simulator_slow_voter COMMAND quorate-host-sim --sick --first 
 set_tests_properties(host_simulator_sick host_simulator_slow_voter PROPERTIES LABELS simulator)
 add_test(NAME host_simulator_load COMMAND quorate-host-sim --load --first 0 --last 13)
 add_test(NAME host_simulator_uneven COMMAND quorate-host-sim --uneven-load --first 0 --last 7)
-set_tests_properties(host_simulator_load host_simulator_uneven PROPERTIES LABELS simulator)
-quorate_timeout("host_simulator_load;host_simulator_uneven" 600)
+# In this seed, one group's follower is ready for three seconds by chance.
+add_test(NAME host_simulator_uneven_chance COMMAND quorate-host-sim --uneven-load --first 15)
+set_tests_properties(host_simulator_load host_simulator_uneven host_simulator_uneven_chance PROPERTIES LABELS simulator)
+quorate_timeout("host_simulator_load;host_simulator_uneven;host_simulator_uneven_chance" 600)
 add_test(NAME host_simulator_budgets COMMAND quorate-host-sim --budgets --first 1 --last 18)
 set_tests_properties(host_simulator_budgets PROPERTIES LABELS simulator)
 quorate_timeout(host_simulator_budgets 600)

@@ -65,8 +65,10 @@ TEST_CASE("M-175: a host pauses only in an overload that it shares with a simila
   SECTION("the peer is sick") { peer.vitals.condition = Condition::kSick; }
   SECTION("both are slow, and keep up") { own.is_overloaded = peer.vitals.is_overloaded = false; }
   CHECK_FALSE(pauses_within(60));
+  CHECK(pause.shared_lag() == absl::ZeroDuration());
   own = peer.vitals = strained;
   CHECK(pauses_within(5));
+  CHECK(pause.shared_lag() == strained.backlog);
   own = {};
   CHECK(pause.Beat(own, {peer}));
   peer.vitals = {};

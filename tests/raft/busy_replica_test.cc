@@ -1,5 +1,6 @@
 // Replicas that are far behind in applying, and priorities that change: the rules, on bare cores.
 #include <algorithm>
+#include <functional>
 #include <vector>
 
 #include "quorate/status.h"
@@ -175,6 +176,37 @@ TEST_CASE("M-72: a slow leader hands over to a ready voter, and waits longer the
     REQUIRE(c.Elects(leader, absl::Seconds(1)));
     c.RunFor(absl::Milliseconds(300));  // after a shorter pause, the old lag would still count
   }
+}
+
+// Restarts each node with the changed configuration.
+void Reconfigure(BackloggedCluster& c, const std::function<void(CoreConfig&)>& change) {
+  for (const int id : {1, 2, 3}) {
+    c.Crash(id);
+    change(c.config(id));
+    c.Start(id);
+  }
+  REQUIRE(c.RunUntil([&] { return c.Settled(); }, absl::Seconds(10)));
+}
+
+TEST_CASE("M-175: a lag that overloaded hosts share doesn't make a leader slow") {
+  absl::Duration shared = absl::Seconds(1);
+  BackloggedCluster c;
+  Reconfigure(c, [&](CoreConfig& config) { config.shared_lag = [&] { return shared; }; });
+  CHECK(LeadWhileSlow(c, {c.Leader()}, absl::Seconds(10)) >= absl::Seconds(10));
+  shared = absl::Milliseconds(200);
+  CHECK(LeadWhileSlow(c, {c.Leader()}, absl::Seconds(10)) < absl::Seconds(5));
+}
+
+TEST_CASE("A core's clock goes on if time that it has counted is reported as lost") {
+  absl::Duration lost;
+  BackloggedCluster c;
+  Reconfigure(c, [&](CoreConfig& config) { config.time_lost = [&] { return lost; }; });
+  c.RunFor(absl::Seconds(30));
+  lost = absl::Seconds(20);
+  const int leader = c.Leader();
+  const Epoch epoch = c.core(leader).epoch();
+  c.Pause(leader);  // no connection breaks, so only a timer can notice
+  CHECK(c.RunUntil([&] { return c.core(leader % 3 + 1).epoch() > epoch; }, absl::Seconds(5)));
 }
 
 TEST_CASE("M-72: a slow leader stays if no voter would do better") {

@@ -98,6 +98,9 @@ struct CoreConfig {
   static constexpr NodeId kDisklessIdMin{1'000'000'000};  // observers with such ids keep none
   // While the high watermark is below this offset, even an observer may lead, to pass its log on to the voters.
   Offset leads_until = {};
+  // How long committed records wait for threads that this replica shares with others, while the same overload holds up
+  // its peers. That part of its lag doesn't make a leader slow. Null: none.
+  std::function<absl::Duration()> shared_lag = {};
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.
