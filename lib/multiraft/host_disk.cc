@@ -48,8 +48,7 @@ void HostDisk::Measure() {
     room_.Measured(free, reserve, count);
     measured_at_ = count;
     is_full_ = room_.is_full();
-    // Another program may take the free space at any time, and the host must notice before it has written the rest.
-    outdated_at_ = std::min(room_.outdated_at(), reserve == 0 ? UINT64_MAX : count + 1 + reserve / 16);
+    outdated_at_ = room_.outdated_at();
     roomy_until_ = room_.is_short() ? 0 : room_.outrun_at();
     const uint64_t next_look = room_.is_full() ? room_.outdated_at() : room_.outrun_at();
     // DiskRoom's last few records are granted anew after each start, and must not use up the cleaner's room.

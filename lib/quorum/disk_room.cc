@@ -34,9 +34,11 @@ void DiskRoom::Measured(uint64_t free, uint64_t reserve, uint64_t logged, uint64
 // Another program may have used up the reserve. A new leader's first records, and a few that free space, still pass.
 uint64_t DiskRoom::LastBytes() const { return std::min<uint64_t>(reserve_ / 8, 256u << 10); }
 
+// Another program may take the free space at any time, and the member must notice before it has written the rest.
 uint64_t DiskRoom::outdated_at() const {
   if (reserve_ == 0) return UINT64_MAX;
-  return logged_ + 1 + (exhausted_at_.has_value() ? LastBytes() / 4 : std::max(reserve_, free_) / 32);
+  if (exhausted_at_.has_value()) return logged_ + 1 + LastBytes() / 4;
+  return logged_ + 1 + std::clamp(free_ / 32, reserve_ / 32, reserve_ / 16);
 }
 
 // The result moves in powers of two, because each change of the credit opens a new fetch session.

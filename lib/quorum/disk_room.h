@@ -46,9 +46,8 @@ class DiskRoom {
   [[nodiscard]] absl::Status Admit(uint64_t logged, bool frees_space) const;
   // The count at which the measurement is outdated.
   [[nodiscard]] uint64_t outdated_at() const;
-  // The count at which a follower must wait for the next measurement. Like the unwritten bytes, those up to here must
-  // still fit after another program has taken most of the free space.
-  [[nodiscard]] uint64_t overdue_at() const { return reserve_ == 0 ? UINT64_MAX : outdated_at() + UnwrittenBytesMax(); }
+  // The count at which a follower must wait for the next measurement.
+  [[nodiscard]] uint64_t overdue_at() const { return reserve_ == 0 ? UINT64_MAX : outdated_at() + reserve_ / 16; }
   // The count up to which a host relies on the measurement.
   [[nodiscard]] uint64_t outrun_at() const { return reserve_ == 0 ? UINT64_MAX : logged_ + 1 + free_ / 4; }
 

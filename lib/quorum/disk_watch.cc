@@ -8,11 +8,18 @@
 
 namespace quorate::quorum {
 
+DiskWatch::DiskWatch(EngineContext& context, LogDriver& log, SnapshotDriver& snapshots)
+    : context_(context), log_(log), snapshots_(snapshots) {
+  if (context.dependencies.files == nullptr || context.snapshots == nullptr) return;
+  if (context.options.disk_reserve_bytes != uint64_t{0})
+    thread_ = context.dependencies.executors->MakeSerial("quorate-space");
+}
+
 void DiskWatch::Start() {
-  if (context_.dependencies.files == nullptr || context_.snapshots == nullptr) return;
+  if (thread_ == nullptr) return;
   if (context_.dependencies.state_machine == nullptr) context_.disk_room.KeepTakingRecords();  // a metadata log
   place_ = context_.dependencies.log->place();
-  if (!place_.empty() && context_.options.disk_reserve_bytes != uint64_t{0}) Tick();
+  if (!place_.empty()) Tick();
 }
 
 void DiskWatch::Tick() {
@@ -24,7 +31,7 @@ void DiskWatch::Tick() {
 void DiskWatch::Measure() {
   measure_at_ = UINT64_MAX;
   if (std::exchange(measuring_, true)) return;
-  context_.snapshots->Post([this, logged = log_.logged_bytes(), unwritten = log_.bytes_in_flight()] {
+  thread_->Post([this, logged = log_.logged_bytes(), unwritten = log_.bytes_in_flight()] {
     FileSystem* const files = context_.dependencies.files;
     const absl::StatusOr<uint64_t> measured = files->FreeBytes(place_);
     // A disk that can't be measured limits nothing.
@@ -35,8 +42,8 @@ void DiskWatch::Measure() {
   });
 }
 
-// A measurement can wait behind a snapshot for long enough that the fetched records fill the disk. And the credit alone
-// doesn't bound what waits for a slow disk, because a batch frees its credit when it arrives.
+// A measurement can be late enough that the fetched records fill the disk. And the credit alone doesn't bound what
+// waits for a slow disk, because a batch frees its credit when it arrives.
 bool DiskWatch::MustPause() const {
   const DiskRoom& room = context_.disk_room;
   return (measuring_ && log_.logged_bytes() >= room.overdue_at()) || log_.bytes_in_flight() >= room.UnwrittenBytesMax();

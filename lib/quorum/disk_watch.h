@@ -2,11 +2,13 @@
 //
 // Measures the free space of the log's disk, each second and as the log grows, and acts on what DiskRoom decides.
 //
-// All calls must run on the engine's strand (its serial executor). The measurements run on the snapshot thread.
+// All calls must run on the engine's strand (its serial executor). The measurements run on a thread of
+// their own, because a follower pauses while one is overdue, and a snapshot can hold its thread for long.
 #ifndef QUORATE_QUORUM_DISK_WATCH_H_
 #define QUORATE_QUORUM_DISK_WATCH_H_
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "quorum/engine_context.h"
@@ -17,10 +19,11 @@ namespace quorate::quorum {
 
 class DiskWatch {
  public:
-  DiskWatch(EngineContext& context, LogDriver& log, SnapshotDriver& snapshots)
-      : context_(context), log_(log), snapshots_(snapshots) {}
+  DiskWatch(EngineContext& context, LogDriver& log, SnapshotDriver& snapshots);
 
   void Start();
+  // Waits for a running measurement. Call it off the strand, once the engine has stopped.
+  void Close() { thread_.reset(); }
   void AfterEvents() {
     if (log_.logged_bytes() >= measure_at_) Measure();
     if (MustPause() != is_paused_) SwitchPause();
@@ -43,6 +46,7 @@ class DiskWatch {
   uint64_t measure_at_ = UINT64_MAX;
   bool measuring_ = false;
   bool is_paused_ = false;
+  std::unique_ptr<Executor> thread_;  // null if no disk is watched
 };
 
 }  // namespace quorate::quorum

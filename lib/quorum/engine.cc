@@ -20,7 +20,6 @@
 #include "quorum/observed_problems.h"
 #include "quorum/own_endpoints.h"
 #include "quorum/recover.h"
-#include "quorum/shared_window.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
@@ -150,14 +149,7 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.backup = context_.starting_state.backup;
   config.has_surviving_state = context_.starting_state.position.end > Offset(0);
   config.links_are_monitored = context_.tenancy != nullptr;
-  if (Tenancy* const tenancy = context_.tenancy) {
-    config.has_one_life = tenancy->assurances().has_one_life;
-    config.leads_until = tenancy->assurances().leads_until;
-    config.time_lost = [tenancy] { return tenancy->time_lost(); };
-    config.shared_lag = [tenancy] { return tenancy->resources().window().shared_lag(); };
-    config.push_room = [tenancy](NodeId peer) { return tenancy->PushRoom(peer); };
-    config.is_host_down = [tenancy](NodeId peer) { return tenancy->IsHostDown(peer); };
-  }
+  if (context_.tenancy != nullptr) ConfigureForHost(context_.tenancy, &config);
   return config;
 }
 
@@ -794,6 +786,7 @@ void Engine::Close() {
     context_.dependencies.transport->Stop();
     if (context_.snapshots != nullptr) context_.snapshots->Stop();  // no host's code runs there any more
     if (context_.checkpoints != nullptr) context_.checkpoints->Stop();
+    disk_watch_.Close();
     context_.dependencies.log.reset();
     context_.dependencies.election_state.reset();
   });

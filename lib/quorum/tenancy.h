@@ -77,6 +77,9 @@ class Tenancy {
   [[nodiscard]] virtual HostResources& resources() = 0;  // any thread may call it
 };
 
+// Tells a group's core what its host knows. `tenancy` outlives the core.
+void ConfigureForHost(Tenancy* tenancy, raft::CoreConfig* config);
+
 }  // namespace quorate::quorum
 
 #endif  // QUORATE_QUORUM_TENANCY_H_
