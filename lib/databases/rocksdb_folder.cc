@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/system.h"
@@ -107,6 +109,38 @@ absl::StatusOr<std::unique_ptr<OpenFolder>> OpenWith(const rocksdb::DBOptions& o
   return opened;
 }
 
+absl::StatusOr<std::unique_ptr<OpenFolder>> OpenToRead(const Settings& settings, const std::string& folder,
+                                                       const Descriptors& families) {
+  // The application's listeners, statistics and budgets are for the live database.
+  rocksdb::DBOptions options;
+  options.env = settings.database.env;
+  options.allow_mmap_reads = settings.database.allow_mmap_reads;
+  options.max_open_files = 64;
+  return OpenWith(options, folder, families, /*only_reads=*/true);
+}
+
+// RocksDB begins a write-ahead log before it syncs the previous one, so a power cut can shorten that one alone. The
+// later logs then have no synced commit. They must go before an opening for writes puts them into the tables.
+absl::Status DropLogsAfterGap(const Settings& settings, const std::string& folder, std::vector<std::string> logs,
+                              const Descriptors& families, HasGap has_gap) {
+  std::erase_if(logs,
+                [](const std::string& name) { return !absl::EndsWith(name, ".log") || !absl::ascii_isdigit(name[0]); });
+  if (logs.size() < 2) return absl::OkStatus();
+  std::ranges::sort(logs, {}, [](const std::string& name) { return std::pair(name.size(), name); });
+  rocksdb::FileLock* lock = nullptr;
+  const rocksdb::Status locked = settings.database.env->LockFile(folder + "/LOCK", &lock);
+  if (!locked.ok()) return FromRocks(locked);
+  const absl::Cleanup unlock = [&] { settings.database.env->UnlockFile(lock); };
+  for (; logs.size() > 1; logs.pop_back()) {
+    // Any other trouble is left to the opening for writes.
+    if (const auto replayed = OpenToRead(settings, folder, families); !replayed.ok() || !has_gap(**replayed)) break;
+    absl::Status dropped = PosixFileSystem()->Remove(absl::StrCat(folder, "/", logs.back()));
+    if (dropped.ok()) dropped = PosixFileSystem()->SyncDirectory(folder);
+    if (!dropped.ok()) return dropped;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ReadAllValues(const OpenFolder& folder) {
   rocksdb::ReadOptions once;
   once.total_order_seek = true;
@@ -126,12 +160,7 @@ absl::Status ReadCheckpoint(const Settings& settings, const std::string& checkpo
 #if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 704
   for (auto& family : *families) family.options.blob_cache = nullptr;  // a cached value would hide its file's damage
 #endif
-  // The application's listeners, statistics and budgets are for the live database.
-  rocksdb::DBOptions options;
-  options.env = settings.database.env;
-  options.allow_mmap_reads = settings.database.allow_mmap_reads;
-  options.max_open_files = 64;
-  const auto copy = OpenWith(options, checkpoint, *families, /*only_reads=*/true);
+  const auto copy = OpenToRead(settings, checkpoint, *families);
   if (!copy.ok()) return copy.status();
   rocksdb::DB& db = *(*copy)->db;
   const rocksdb::Status tables = db.VerifyChecksum();
@@ -165,7 +194,8 @@ OpenFolder::~OpenFolder() {
   for (const auto& [name, family] : families) db->DestroyColumnFamilyHandle(family);
 }
 
-absl::StatusOr<std::unique_ptr<OpenFolder>> OpenLiveFolder(const Settings& settings, const std::string& directory) {
+absl::StatusOr<std::unique_ptr<OpenFolder>> OpenLiveFolder(const Settings& settings, const std::string& directory,
+                                                           HasGap has_gap) {
   const auto has_paths = [](const auto& family) { return !family.second.cf_paths.empty(); };
   if (!settings.database.wal_dir.empty() || !settings.database.db_paths.empty() ||
       std::ranges::any_of(settings.families, has_paths)) {
@@ -188,6 +218,7 @@ absl::StatusOr<std::unique_ptr<OpenFolder>> OpenLiveFolder(const Settings& setti
   }
   const absl::StatusOr<Descriptors> families = DescribeFamilies(settings, folder, is_new);
   if (!families.ok()) return families.status();
+  if (status = DropLogsAfterGap(settings, folder, *names, *families, has_gap); !status.ok()) return status;
   return OpenWith(settings.database, folder, *families, /*only_reads=*/false);
 }
 

@@ -13,6 +13,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 
 namespace quorate::rocks {
@@ -34,8 +35,12 @@ struct OpenFolder {
   std::map<std::string, rocksdb::ColumnFamilyHandle*, std::less<>> families;  // all that exist
 };
 
-// `directory` is the state machine's. This finishes an interrupted install first.
-absl::StatusOr<std::unique_ptr<OpenFolder>> OpenLiveFolder(const Settings& settings, const std::string& directory);
+using HasGap = absl::FunctionRef<bool(const OpenFolder&)>;
+
+// `directory` is the state machine's. This finishes an interrupted install first, and drops the write-ahead logs that
+// follow a gap in the commits.
+absl::StatusOr<std::unique_ptr<OpenFolder>> OpenLiveFolder(const Settings& settings, const std::string& directory,
+                                                           HasGap has_gap);
 // Makes the next OpenLiveFolder open `checkpoint`, atomically and durably.
 absl::Status InstallFolder(const std::string& checkpoint, const std::string& directory);
 // Fails if a file is gone that the next start needs. RocksDB itself keeps using the files that it has open.

@@ -38,6 +38,34 @@ absl::Status RocksIsNotOpen() { return absl::InternalError("RocksDB: the databas
 rocksdb::Slice SliceOf(absl::string_view bytes) { return {bytes.empty() ? "" : bytes.data(), bytes.size()}; }
 absl::string_view ViewOfSlice(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
 
+struct RocksChain {
+  std::string note;
+  uint64_t commits = 0;
+  bool has_gap = false;
+};
+
+rocksdb::Status ReadRocksChain(const rocks::OpenFolder& folder, RocksChain* chain) {
+  rocksdb::ReadOptions once;
+  once.total_order_seek = true;
+  once.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> at(folder.db->NewIterator(once, folder.families.at(rocks::kNote)));
+  int starts = 0;
+  int links = 0;
+  for (at->SeekToFirst(); at->Valid(); at->Next()) {
+    absl::string_view key = ViewOfSlice(at->key());
+    if (key == rocks::kNote) chain->note = at->value().ToString();
+    if (key == kRocksChainStart) ++starts;
+    if (absl::ConsumePrefix(&key, kRocksChainLink) && absl::SimpleAtoi(key, &chain->commits)) ++links;
+  }
+  chain->has_gap = links != starts;
+  return at->status();
+}
+
+bool HasGapInRocksChain(const rocks::OpenFolder& folder) {
+  RocksChain chain;
+  return ReadRocksChain(folder, &chain).ok() && chain.has_gap;
+}
+
 rocks::Settings SafeRocksSettings(const rocksdb::Options& given,
                                   const std::vector<rocksdb::ColumnFamilyDescriptor>& families) {
   rocks::Settings settings{rocksdb::DBOptions(given), {{kRocksDefault, rocksdb::ColumnFamilyOptions(given)}}};
@@ -125,19 +153,11 @@ struct RocksDbStateMachine::State {
   }
 
   absl::Status ReadNoteAndChain() {
-    note.clear();
-    commits = 0;
-    int starts = 0;
-    int links = 0;
-    absl::Status read = Scan(folder->families.at(rocks::kNote), "", /*caches=*/false,
-                             [&](absl::string_view key, absl::string_view value) {
-                               if (key == rocks::kNote) note = std::string(value);
-                               if (key == kRocksChainStart) ++starts;
-                               if (absl::ConsumePrefix(&key, kRocksChainLink) && absl::SimpleAtoi(key, &commits))
-                                 ++links;
-                               return true;
-                             });
-    if (!read.ok() || links == starts) return read;
+    RocksChain chain;
+    absl::Status read = NoteFault(ReadRocksChain(*folder, &chain));
+    note = std::move(chain.note);
+    commits = chain.commits;
+    if (!read.ok() || !chain.has_gap) return read;
     return absl::DataLossError(absl::StrCat("RocksDB: ", folder->db->GetName(),
                                             " lacks commits before its last one, because a write-ahead log was lost "
                                             "or cut. Move the folder away, so that this member gets a new database"));
@@ -260,7 +280,8 @@ uint64_t RocksDbStateMachine::MemoryBytes() const {
 
 absl::StatusOr<OpenedDatabase> RocksDbStateMachine::Open() {
   state_->Replace(nullptr);
-  absl::StatusOr<std::unique_ptr<rocks::OpenFolder>> opened = rocks::OpenLiveFolder(state_->settings, directory_);
+  absl::StatusOr<std::unique_ptr<rocks::OpenFolder>> opened =
+      rocks::OpenLiveFolder(state_->settings, directory_, HasGapInRocksChain);
   if (!opened.ok()) return opened.status();
   state_->Replace(*std::move(opened));
   absl::Status status = state_->ReadNoteAndChain();

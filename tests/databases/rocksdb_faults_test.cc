@@ -91,7 +91,7 @@ TEST_CASE("Without its write-ahead logs, RocksDB has the note of its data") {
   CHECK(marks.Get("n").value() == "|");
 }
 
-TEST_CASE("RocksDB is refused if a write-ahead log before the last has lost its commits") {
+TEST_CASE("RocksDB opens no state with a gap if a write-ahead log before the last has lost its commits") {
   const testing::TempDir root, crashed;
   RocksMarks marks(root.path(), SmallMemtables());
   REQUIRE(marks.Open().ok());
@@ -101,9 +101,23 @@ TEST_CASE("RocksDB is refused if a write-ahead log before the last has lost its 
   REQUIRE(marks.db()->ContinueBackgroundWork().ok());
   const std::vector<std::string> logs = RocksFiles(crashed / "db", ".log");
   REQUIRE(logs.size() == 3);
-  std::filesystem::resize_file(logs[GENERATE(0u, 1u)], 0);
-  for (int start = 0; start < 2; ++start) {
-    CHECK_THAT(RocksMarks(crashed.path()).Open().status().ToString(), matchers::Contains("lacks commits"));
+  SECTION("a power cut has shortened it, and the commits before the gap count") {
+    const size_t cut = GENERATE(0u, 1u, 2u);
+    std::filesystem::resize_file(logs[cut], 0);
+    for (size_t commits = cut; commits < cut + 2; ++commits) {
+      RocksMarks restarted(crashed.path());
+      const absl::StatusOr<OpenedDatabase> opened = restarted.Open();
+      REQUIRE(opened.status() == absl::OkStatus());
+      CHECK(opened->note == std::string(commits, '|'));
+      CHECK(restarted.Get("n").value().value_or("") == opened->note);
+      CommitRocksMark(restarted);
+    }
+  }
+  SECTION("somebody has removed all but the last") {
+    for (const size_t removed : {0u, 1u}) std::filesystem::remove(logs[removed]);
+    for (int start = 0; start < 2; ++start) {
+      CHECK_THAT(RocksMarks(crashed.path()).Open().status().ToString(), matchers::Contains("lacks commits"));
+    }
   }
 }
 
