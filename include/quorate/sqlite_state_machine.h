@@ -68,7 +68,7 @@ class SqliteStateMachine : public DiskStateMachine {
   ~SqliteStateMachine() override;
 
   // Runs one statement, with a parameter for each "?". Outside of ApplyRecord, a statement that writes fails, and
-  // from the first migration on so does a pragma that could change what later records do.
+  // in a program with migrations so does a pragma that could change what later records do.
   // In ApplyRecord, from the first migration on, an error is one of these:
   //   FailedPrecondition  The data cause it. The record is rolled back and refused, whatever ApplyRecord returns.
   //   InvalidArgument     The statement can't be prepared. The member halts if ApplyRecord returns that.

@@ -13,6 +13,7 @@
 #include "databases/sqlite/tokens.h"
 #include "databases/sqlite/transaction.h"
 #include "quorate/system.h"
+#include "quorum/local_call.h"
 
 namespace quorate {
 namespace {
@@ -40,8 +41,12 @@ struct SqliteStateMachine::SqliteParts {
         migrations(files->db(), &runner, &transaction, options),
         room(files->db(), options) {}
 
-  absl::Status RunOne(const std::string& text, databases::SqlRunner::Bind bind, databases::SqlRunner::OnRow on_row) {
-    if (migrations.applied() > 0 && !runner.is_within_scope()) {
+  // Before the first migration, records and Open may set pragmas as in release 0.5. A read's pragma would outlast it.
+  absl::Status RunOne(const SqliteStateMachine& machine, const std::string& text, databases::SqlRunner::Bind bind,
+                      databases::SqlRunner::OnRow on_row) {
+    const bool has_rules = migrations.applied() > 0 ||
+                           (!machine.sqlite_options_.migrations.empty() && quorum::LocalCall::RunsFor(&machine));
+    if (has_rules && !runner.is_within_scope()) {
       if (absl::Status harmless = databases::CheckKeepsConnection(text); !harmless.ok()) return harmless;
     }
     return runner.RunOne(text, bind, on_row);
@@ -77,7 +82,7 @@ absl::StatusOr<SqlRows> SqliteStateMachine::RunSql(const std::string& statement,
   };
   SqlRows rows;
   const auto add_row = [&](sqlite3_stmt* running) { rows.push_back(databases::CurrentSqlRow(running)); };
-  if (absl::Status ran = sqlite_->RunOne(statement, bind, add_row); !ran.ok()) return ran;
+  if (absl::Status ran = sqlite_->RunOne(*this, statement, bind, add_row); !ran.ok()) return ran;
   return rows;
 }
 
@@ -101,7 +106,7 @@ absl::StatusOr<SqliteStateMachine::Rows> SqliteStateMachine::Execute(const std::
       row.emplace_back(bytes == nullptr ? "" : bytes, static_cast<size_t>(sqlite3_column_bytes(running, column)));
     }
   };
-  if (absl::Status ran = sqlite_->RunOne(statement, bind, add_row); !ran.ok()) return ran;
+  if (absl::Status ran = sqlite_->RunOne(*this, statement, bind, add_row); !ran.ok()) return ran;
   return rows;
 }
 

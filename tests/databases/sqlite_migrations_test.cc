@@ -4,6 +4,8 @@
 #include "databases/sole_member.h"
 #include "databases/sql_replica.h"
 #include "quorate/status.h"
+#include "quorate/system.h"
+#include "quorum/local_call.h"
 
 namespace quorate::databases_test {
 namespace {
@@ -86,6 +88,20 @@ TEST_CASE("A read can't change what later records do in SQLite") {
   CHECK(replica.Write("DELETE FROM users;;SELECT count(*) FROM orders") == "0");
 }
 
+TEST_CASE("A read before the first migration can't change what the records after it do") {
+  const testing::TempDir root;
+  SqlReplica replica({.directory = root / "state", .schema = "CREATE TABLE t (a)", .migrations = {""}});
+  const auto set = [&] { return replica.RunSql("PRAGMA case_sensitive_like = ON").status(); };
+  REQUIRE(replica.Open().ok());
+  {
+    const quorum::LocalCall read(&replica);
+    CHECK_THAT(set().ToString(), matchers::Contains("isn't allowed in a read"));
+  }
+  CHECK(replica.Write("PRAGMA defer_foreign_keys = ON") == "");  // as on a member of release 0.5
+  REQUIRE(replica.Migrate(1) == "");
+  CHECK(replica.Write("SELECT 'a' LIKE 'A'") == "1");
+}
+
 constexpr char kMegabytesTable[] = R"(
     CREATE TABLE Big (a, b); INSERT INTO big VALUES (zeroblob(2000000), 1); CREATE VIEW seen AS SELECT * FROM big;
     CREATE TABLE tiny (a); INSERT INTO tiny VALUES (1))";
@@ -120,6 +136,22 @@ TEST_CASE("Only a migration that rewrites rows needs room") {
     INFO(text);
     CHECK(check(text, kBeyondAnyDisk) == "OK");
   }
+}
+
+TEST_CASE("A migration that fits doesn't wait for room for the other tables") {
+  const testing::TempDir root;
+  const double factor = static_cast<double>(PosixFileSystem()->FreeBytes(root.path()).value()) / 10e6;
+  const std::string tables = absl::StrCat(kMegabytesTable, "; CREATE TABLE huge AS SELECT zeroblob(40000000) AS a");
+  SqlReplica replica({.directory = root.path(),
+                      .migrations = {tables, "UPDATE big SET b = 2", "UPDATE huge SET a = 1"},
+                      .migration_room_factor = factor});
+  REQUIRE(replica.Open().ok());
+  REQUIRE(replica.Migrate(1) == "");
+  for (int check = 0; check < 2; ++check) CHECK(replica.CheckRoomForMigration(2) == absl::OkStatus());
+  CHECK_FALSE(replica.CheckRoomForMigration(3).ok());
+  REQUIRE(replica.CheckRoomForMigration(2).ok());
+  REQUIRE(replica.Write("INSERT INTO big VALUES (zeroblob(30000000), 1)") == "");
+  CHECK_FALSE(replica.CheckRoomForMigration(2).ok());
 }
 
 TEST_CASE("The migrations of databases on one disk need room together") {

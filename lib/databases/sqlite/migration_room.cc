@@ -18,8 +18,12 @@ namespace {
 
 using SqlWords = std::vector<std::string>;
 
-// Measuring a table reads its pages. A larger one therefore counts as the whole database.
-constexpr int64_t kMeasuredPagesMax = 256;
+// Measuring tables reads their pages on the apply thread. Beyond a limit, they therefore count as the whole database.
+// The higher limit applies only to a migration that would otherwise wait.
+constexpr int64_t kGlancedPagesMax = 256;
+constexpr int64_t kMeasuredPagesMax = 65536;
+// A waiting migration is checked each second, and is measured for a small share of that time.
+constexpr int kPausePerMeasuringTime = 100;
 constexpr double kMigrationNeedMax = 1e15;  // so that the sum for a disk fits
 
 bool HasSqlWord(const SqlWords& words, const char* word) { return std::ranges::count(words, word) > 0; }
@@ -72,7 +76,11 @@ std::set<std::string> RewrittenNames(sqlite3* db, const std::string& text) {
   return names;
 }
 
-int64_t RewrittenPages(sqlite3* db, const std::string& text) {
+int64_t UsedPages(sqlite3* db) {
+  return SqliteNumber(db, "PRAGMA page_count") - SqliteNumber(db, "PRAGMA freelist_count");
+}
+
+int64_t RewrittenPages(sqlite3* db, const std::string& text, int64_t pages_max) {
   const std::set<std::string> names = RewrittenNames(db, text);
   if (names.empty()) return 0;
   // These two needn't name the tables that they read.
@@ -82,11 +90,10 @@ int64_t RewrittenPages(sqlite3* db, const std::string& text) {
   for (const SqlRow& tree : QuerySqlite(db, trees).value_or(SqlRows())) {
     if (!takes_all && !names.contains(tree[1].text())) continue;
     // There is no row for a virtual table, or if SQLite is built without dbstat.
-    const int64_t pages =
-        std::ssize(QuerySqlite(db, "SELECT 1 FROM dbstat WHERE name = ? LIMIT ?", {tree[0], kMeasuredPagesMax})
-                       .value_or(SqlRows()));
-    if (pages == 0 || pages == kMeasuredPagesMax)
-      return SqliteNumber(db, "PRAGMA page_count") - SqliteNumber(db, "PRAGMA freelist_count");
+    const absl::StatusOr<SqlRows> counted = QuerySqlite(
+        db, "SELECT count(*) FROM (SELECT 1 FROM dbstat WHERE name = ? LIMIT ?)", {tree[0], pages_max - sum});
+    const int64_t pages = counted.ok() ? counted->front()[0].integer() : 0;
+    if (pages == 0 || sum + pages == pages_max) return UsedPages(db);
     sum += pages - 1;  // an empty table has one
   }
   return sum;
@@ -105,9 +112,24 @@ uint64_t MigrationRoom::SetNeed(uint64_t bytes) {
 }
 
 absl::Status MigrationRoom::Check(int32_t number) {
-  number_ = number;
+  if (std::exchange(number_, number) != number) measured_.reset();
+  const std::string& text = options_->migrations[number - 1];
+  if (!measured_.has_value()) {
+    absl::Status fits = Claim(options_->migration_room_factor > 0 ? RewrittenPages(db_, text, kGlancedPagesMax) : 0);
+    if (fits.ok()) return fits;
+  }
+  const Instant now = SystemClock()->Now();
+  if (!measured_.has_value() || now >= measured_->good_until) {
+    const int64_t pages = RewrittenPages(db_, text, kMeasuredPagesMax);
+    measured_ = Measured{pages, UsedPages(db_), now + kPausePerMeasuringTime * (SystemClock()->Now() - now)};
+  }
+  // Whatever the database has gained since may be in those tables.
+  const int64_t used = UsedPages(db_);
+  return Claim(std::min(used, measured_->pages + std::max<int64_t>(used - measured_->used_pages, 0)));
+}
+
+absl::Status MigrationRoom::Claim(int64_t pages) {
   const double factor = options_->migration_room_factor;
-  const int64_t pages = factor > 0 ? RewrittenPages(db_, options_->migrations[number - 1]) : 0;
   if (pages <= 0) {
     Release();
     return absl::OkStatus();

@@ -8,6 +8,7 @@
 #define QUORATE_DATABASES_SQLITE_MIGRATION_ROOM_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "databases/sqlite/connection.h"
@@ -33,12 +34,21 @@ class MigrationRoom {
   }
 
  private:
+  struct Measured {
+    int64_t pages;
+    int64_t used_pages;  // of the whole database
+    Instant good_until;
+  };
+
+  // Sets the need for rewriting so many pages. Fails unless the disk has room for its sum.
+  absl::Status Claim(int64_t pages);
   // Returns the sum for the disk.
   uint64_t SetNeed(uint64_t bytes);
 
   sqlite3* const db_;
   const SqliteOptions* const options_;
   int32_t number_ = 0;
+  std::optional<Measured> measured_;  // for that migration, once it has lacked the room
   uint64_t device_ = 0;
   uint64_t need_ = 0;
 };
