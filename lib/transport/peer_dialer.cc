@@ -191,6 +191,7 @@ Instant PeerDialer::CollectWork(Instant now, Work* work) {
       wake = std::min(wake, AdvanceWaiting(id, &link, now, work));
       continue;
     }
+    if (link.up && std::exchange(link.doubts_decline, false)) BeginRecheck(id, &link, work);
     if (link.up) continue;
     if (link.attempt_deadline <= now) {
       work->give_up.push_back(link.stream);
@@ -214,10 +215,33 @@ Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* w
       use_fallback ? AddressRounds::Try{std::exchange(link->declined_at, {}), timeout} : link->addresses.Next(timeout);
   link->stream = make_stream_({peer, link->endpoint, next.address}, use_fallback);
   link->attempt_deadline = now + next.patience;
+  link->doubts_decline = use_fallback;
+  link->recheck.reset();
   ++link->attempts;
   outbound_[link->stream.get()] = link->stream;
   work->dial.push_back(link->stream);
   return link->attempt_deadline;
+}
+
+void PeerDialer::BeginRecheck(NodeId peer, Link* link, Work* work) {
+  std::shared_ptr<OutboundStream> stream =
+      make_stream_({peer, link->stream->endpoint(), link->stream->address()}, /*use_fallback=*/false);
+  link->recheck = stream;
+  outbound_[stream.get()] = stream;
+  work->dial.push_back(std::move(stream));
+}
+
+bool PeerDialer::EndRecheck(OutboundStream* stream) {
+  std::shared_ptr<OutboundStream> fallback;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (FindLink(stream) != nullptr) return false;
+    const auto it = links_.find(stream->peer());
+    if (it != links_.end() && it->second.recheck.lock().get() == stream) fallback = it->second.stream;
+  }
+  stream->Cancel();
+  if (fallback != nullptr) fallback->Cancel();
+  return true;
 }
 
 // Starts a new round. The round normally uses a fresh DNS lookup, because the peer may have moved. If the lookup is
@@ -353,6 +377,7 @@ void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::S
 // ---- Stream callbacks ------------------------------------------------------------------------------
 
 void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) {
+  if (EndRecheck(stream)) return;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     Link* link = FindLink(stream);
@@ -364,6 +389,7 @@ void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) 
     link->unreachable = false;
     link->loss_reported = false;
     if (!std::exchange(link->detour, false)) QueueReport(stream->peer(), true);
+    if (link->doubts_decline) Wake();
     UpdateDetours();
     context_.connects.fetch_add(1, std::memory_order_relaxed);
   }

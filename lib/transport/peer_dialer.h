@@ -27,7 +27,8 @@
 // skips the rest of its backoff, and reconnects within milliseconds.
 //
 // If a peer declines the preferred protocol (TCP), the dialer tries the fallback protocol (gRPC) at once, without
-// notifying the handler.
+// notifying the handler. But a proxy whose server is still starting declines in the same way. So once the fallback is
+// up, a second stream tries the preferred protocol again. If that works, the link reconnects.
 //
 // Reports go through a queue, so that the handler sees connects and disconnects in order.
 //
@@ -144,6 +145,8 @@ class PeerDialer {
     // The address at which the peer has just declined the preferred protocol, or empty. The next attempt dials this
     // address with the fallback protocol.
     std::string declined_at;
+    bool doubts_decline = false;            // `stream` uses the fallback, and no recheck has begun
+    std::weak_ptr<OutboundStream> recheck;  // tries the preferred protocol while the fallback is up
     bool up = false;
     NodeId leads_to = kNoNode;  // the node at the remote end, while up
     bool unreachable = false;   // the last round ended without a connection
@@ -180,11 +183,14 @@ class PeerDialer {
 
   void Dial();
   void Do(const Work& work);
+  // Returns false if `stream` is a link's own. Any other ends, and a recheck takes its link's fallback along.
+  bool EndRecheck(OutboundStream* stream);
   void OnNameResolved(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& resolved);
-  // The next five methods need mutex_ held. Each returned Instant is the time at which the dialer must check again.
+  // The next six methods need mutex_ held. Each returned Instant is the time at which the dialer must check again.
   Instant CollectWork(Instant now, Work* work);
   Instant AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work);
   Instant BeginRound(NodeId peer, Link* link, Instant now, Work* work);
+  void BeginRecheck(NodeId peer, Link* link, Work* work);
   void NoAddress(NodeId peer, Link* link, const absl::Status& why, Work* work);
   absl::Duration NextDelay(Link* link, bool was_up, Instant now);
 

@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include <atomic>
+#include <functional>
 #include <future>
 #include <memory>
 #include <mutex>
@@ -72,6 +73,7 @@ struct PortSettings {
   std::optional<TlsOptions> tls = {};
   bool sasl = false;
   absl::Duration session_lifetime = {};
+  std::function<void()> before_dial = {};  // of a Peer, on its dialer's thread
 };
 
 // A listener that serves a few test methods once Start is called. With SASL, its only user is alice.
@@ -150,7 +152,10 @@ struct Peer {
                 PeerAuthorizer authorize = nullptr, uint64_t cluster = 500)
       : identity(Identity(id, cluster)), port(settings) {
     if (security.tls == nullptr) security.tls = port.listener->tcp_server()->tls();
-    const transport::SecurityOf security_of = [security](const Endpoint&) { return security; };
+    const transport::SecurityOf security_of = [security, before_dial = settings.before_dial](const Endpoint&) {
+      if (before_dial) before_dial();
+      return security;
+    };
     transport::PeerTransportParts parts = transport::PartsOf(
         transport::HubOptionsOf(TcpTransportOptions{
             .connect_timeout = absl::Seconds(50), .log_sink = port.log, .authorize_peer = std::move(authorize)}),
@@ -301,6 +306,24 @@ TEST_CASE("a gRPC-only peer is reached over gRPC, and over TCP after it restarts
   REQUIRE(WaitFor([&] { return a.sink.connects == 2; }));
   CHECK(a.WayTo(*b) == "tcp");
   CHECK(Text(*client, endpoint, "/t/Way") == "tcp");
+}
+
+TEST_CASE("a peer that begins to serve just after a silent close isn't left on gRPC", "[transport][tcp]") {
+  std::atomic<int> dials{0};
+  std::atomic<bool> serves{false};
+  const auto hold_fallback = [&] {
+    if (++dials == 2) WaitFor([&] { return serves.load(); }, std::chrono::seconds(120));
+  };
+  Peer a(1, {.speaks = Speaks::kBoth, .before_dial = hold_fallback});
+  const uint16_t port = ReservedPort();
+  std::optional<Peer> b;
+  b.emplace(2, PortSettings{.speaks = Speaks::kGrpc, .port = port});  // it closes the connection as a proxy would
+  a.Dial(*b);
+  REQUIRE(WaitFor([&] { return dials == 2; }));
+  b.emplace(2, PortSettings{.speaks = Speaks::kBoth, .port = port});
+  serves = true;
+  REQUIRE(WaitFor([&] { return a.sink.connects == 2; }));
+  CHECK(a.WayTo(*b) == "tcp");
 }
 
 TEST_CASE("a transport or a listener that was stopped before its start refuses to start", "[transport][tcp]") {
