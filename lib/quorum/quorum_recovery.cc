@@ -27,10 +27,13 @@
 #include "quorum/soundness.h"
 #include "raft/epoch_gaps.h"
 #include "raft/voter_set.h"
+#include "storage/directory_hold.h"
 #include "storage/directory_marks.h"
+#include "storage/file_election_state_store.h"
 #include "storage/identity_files.h"
 #include "storage/layout.h"
 #include "storage/lost_tail.h"
+#include "storage/slot_file.h"
 
 namespace quorate {
 namespace {
@@ -275,13 +278,50 @@ class StoppedReplica {
   bool has_own_log_ = false;
 };
 
+// A recovery skips epochs, and so needs no vote. The file accept-loss keeps the replica from voting again before it,
+// but only beside quorate's own log. Returns `damage` unless the election state is lost.
+absl::Status ReplaceLostVote(const FileStorageOptions& options, const absl::Status& damage) {
+  FileSystem* const files = options.files == nullptr ? PosixFileSystem() : options.files;
+  const auto identity = ReadDirectoryIdentity(files, options.path).value_or(std::nullopt);
+  if (!identity.has_value() || storage::HasMark(files, options.path, storage::kOwnLogName) ||
+      !storage::HoldsLog(files, options.path).value_or(false)) {
+    return damage;
+  }
+  const auto lock =
+      storage::LockDirectory(files, options.path, options.clock == nullptr ? SystemClock() : options.clock);
+  if (!lock.ok()) return lock.status();
+  const std::string path = storage::JoinPath(options.path, storage::kElectionStateName);
+  const DirectoryId owner = identity->directory_id;
+  if (files->Exists(path).value_or(true) &&
+      ReasonOf(storage::SlotFile::Open(files, path, storage::kElectionStateMagic, owner).status()) !=
+          Reason::kCorruption) {
+    return damage;
+  }
+  if (!storage::HasMark(files, options.path, storage::kAcceptLossName)) {
+    return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                     absl::StrCat(path, " is missing or damaged. To recover the quorum without it, create the file ",
+                                  storage::JoinPath(options.path, storage::kAcceptLossName), ", and repeat this step"));
+  }
+  absl::Status status = files->SyncDirectory(options.path);  // accept-loss must outlast a power cut
+  if (status.ok()) {
+    status = storage::SlotFile::Create(files, path, storage::kElectionStateMagic, owner,
+                                       storage::EncodeElectionState(std::nullopt));
+  }
+  return status.ok() ? files->SyncDirectory(options.path) : status;
+}
+
 template <typename Result, typename Work>
 absl::StatusOr<Result> WithStoppedReplica(FileStorageOptions storage, const OwnLogFactory& own_log, Work work) {
   absl::StatusOr<Result> result;
   const auto run = [&] {
-    StoppedReplica replica;
-    const absl::Status opened = replica.Open(std::move(storage), own_log);
-    result = opened.ok() ? work(replica) : opened;
+    auto replica = std::make_unique<StoppedReplica>();
+    absl::Status opened = replica->Open(storage, own_log);
+    if (ReasonOf(opened) == Reason::kCorruption && own_log == nullptr) {
+      replica = std::make_unique<StoppedReplica>();  // releases the directory
+      opened = ReplaceLostVote(storage, opened);
+      if (opened.ok()) opened = replica->Open(storage, own_log);
+    }
+    result = opened.ok() ? work(*replica) : opened;
     return absl::OkStatus();
   };
   if (absl::Status threw = quorum::Guarded("the log store", run, Reason::kRefused); !threw.ok()) return threw;

@@ -475,5 +475,33 @@ TEST_CASE("repair: an answer that is cut short, damaged or from another history 
   CHECK_FALSE(decode(bytes).has_value());
 }
 
+TEST_CASE("repair: a recovery does without the election state, if an operator accepts its loss") {
+  const int voters = GENERATE(1, 3);
+  const bool is_missing = GENERATE(false, true);
+  RottingCluster cluster(voters);
+  cluster.CrashAll();
+  const auto storage_of = [&](int id) { return FileStorageOptions{.path = "/data", .files = &cluster.At(id).files}; };
+  for (int id = 1; id <= voters; ++id) {
+    testing::SimFileSystem& files = cluster.At(id).files;
+    if (is_missing) REQUIRE(files.Remove("/data/quorum-state").ok());
+    if (!is_missing) files.SetContents("/data/quorum-state", std::string(8192, 'x'));
+    CHECK_THAT(InspectQuorumDirectory(storage_of(id)).status().ToString(), matchers::Contains("/data/accept-loss"));
+    CHECK(ReasonOf(cluster.Start(id)) == Reason::kCorruption);
+    cluster.Crash(id);
+    REQUIRE(storage::WriteFile(&files, "/data/accept-loss", "").ok());
+    REQUIRE(InspectQuorumDirectory(storage_of(id)).status() == absl::OkStatus());
+    CHECK(absl::StrContains(cluster.Start(id).message(), "only after a recovery"));
+    cluster.Crash(id);
+  }
+  const Epoch epoch = FormNewQuorum(storage_of(1)).value();
+  for (int id = 2; id <= voters; ++id) REQUIRE(RejoinQuorum(storage_of(id), epoch).ok());
+  cluster.StartAll();
+  cluster.Write(1);
+  for (int id = 1; id <= voters; ++id) cluster.AwaitRecords(id);
+  cluster.Crash(1);
+  cluster.Run(1);
+  cluster.Write(1);
+}
+
 }  // namespace
 }  // namespace quorate::quorum
