@@ -14,6 +14,7 @@ namespace {
 constexpr char kCheckpointFailing[] = "checkpoint_failing";
 constexpr char kCheckpointSlow[] = "checkpoint_slow";
 constexpr absl::Duration kCheckpointSlowAfter = absl::Minutes(1);
+constexpr absl::Duration kCheckpointHandOverAfter = absl::Minutes(5);
 // A minute by default, which lets a follower restart and resume its download.
 constexpr int kIdleFetchTimeouts = 100;
 constexpr int kIdleFetchTimeoutsOnHost = 6;
@@ -128,8 +129,26 @@ void CheckpointOffer::Make() {
         MakeProblem(kCheckpointSlow, absl::StrCat("a checkpoint for a member has been under way for over ",
                                                   absl::FormatDuration(kCheckpointSlowAfter))));
   });
+  HandOverIfUnfinished(kCheckpointHandOverAfter);
   context_.sink->CaptureForPeer(
       context_.OnStrand([this](absl::StatusOr<CapturedState>& captured) { OnCaptured(captured); }));
+}
+
+// Nothing tells a hung checkpoint from a large one, so this isn't lag, which would end readiness. The checkpoint goes
+// on, and the wait doubles, so that one of the voters finishes while it leads.
+void CheckpointOffer::HandOverIfUnfinished(absl::Duration wait) {
+  context_.RunLater(wait, [this, wait, began_at = began_at_] {
+    if (!making_ || began_at != began_at_ || !context_.fault.ok()) return;
+    HandOverIfUnfinished(2 * wait);
+    const Instant now = context_.Now();
+    const auto waits = [&](const raft::ReplicaProgress& replica) {
+      return replica.durable_end < context_.core->log_start().end && replica.last_fetch > now + -kCheckpointSlowAfter;
+    };
+    if (context_.core->role() != ReplicaRole::kLeader || std::ranges::none_of(context_.core->Progress(), waits)) return;
+    context_.Log(LogLevel::kWarning, "snapshot",
+                 "event=checkpoint_overdue next=\"lets another voter lead, if possible, because a member waits\"");
+    context_.core->TransferLeadership(now, /*id=*/0, std::nullopt, now + 4 * context_.options.timeouts.fetch);
+  });
 }
 
 void CheckpointOffer::OnCaptured(absl::StatusOr<CapturedState>& captured) {

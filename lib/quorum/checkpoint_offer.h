@@ -61,6 +61,7 @@ class CheckpointOffer {
   [[nodiscard]] bool IsAwaitedByFollower() const;
   void MakeIfWanted(bool may_capture);
   void Make();
+  void HandOverIfUnfinished(absl::Duration wait);
   void OnCaptured(absl::StatusOr<CapturedState>& captured);
   void OnWritten(const absl::StatusOr<SnapshotInfo>& written);
   void DropIfIdle();

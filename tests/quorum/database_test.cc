@@ -178,6 +178,15 @@ TEST_CASE("A member behind the log gets a checkpoint, which is then removed on b
     CHECK(cluster.Leader() != leader);
     return;
   }
+  SECTION("from the next leader, if this one's attempt never ends") {
+    std::optional<DiskStateMachine::Done> never;
+    database.instead_of_checkpoint = [&](const std::string& /*directory*/, auto done) { never = std::move(done); };
+    REQUIRE(cluster.Start(behind).ok());
+    REQUIRE(cluster.Await([&] { return cluster.CountLogged(leader, "checkpoint_slow") > 0; }, absl::Minutes(2)));
+    CHECK(cluster.Leader() == leader);
+    CHECK(cluster.Await([&] { return cluster.At(behind).machine->sum == sum; }, absl::Minutes(5)));
+    return;
+  }
   SECTION("after failed attempts") {
     const int how = GENERATE(0, 1, 2, 3);
     database.instead_of_checkpoint = [how](const std::string& /*directory*/, DiskStateMachine::Done done) {
