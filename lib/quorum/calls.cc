@@ -474,7 +474,7 @@ absl::Status Calls::UnknownFate(Reason reason, absl::string_view why) const {
 }
 
 void Calls::LeadershipLost() {
-  // A proposal that is already in the log may still be committed, so its outcome is unknown. A proposal that is still
+  // A proposal above the high watermark may still be committed, so its outcome is unknown. A proposal that is still
   // queued fails as not applied (rule M-31 in docs/internals/rules.md).
   absl::Status refusal = Refusal();
   if (refusal.ok()) {
@@ -482,12 +482,18 @@ void Calls::LeadershipLost() {
         MakeError(Reason::kLeadershipLost, Outcome::kNotApplied, "leadership changed before the proposal was appended");
   }
   const absl::Status open_fate = UnknownFate(Reason::kLeadershipLost, "this node lost its leadership");
+  proposals_.KeepBelow(context_.core->high_watermark());
   proposals_.Fail(refusal, open_fate);
+}
+
+void Calls::LogReplaced() {
+  proposals_.FailKept(UnknownFate(Reason::kLeadershipLost, "this node lost its leadership"));
 }
 
 void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
   const Reason reason = ReasonOf(refusal);
   admission_.Reset();
+  proposals_.FailKept(UnknownFate(reason, why));
   proposals_.Fail(refusal, UnknownFate(reason, why));
   if (context_.stopped) proposals_.FinishSome(SIZE_MAX);  // EndCalls won't run again, so finish them all now.
   const absl::Status unknown = MakeError(reason, Outcome::kUnknown,

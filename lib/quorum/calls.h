@@ -108,6 +108,8 @@ class Calls {
   // Completes a bounded number of the calls that have succeeded or failed by now.
   void EndCalls(Offset applied_end);
   void LeadershipLost();
+  // The state machine won't get the records that it still lacks, so their proposals have no results here.
+  void LogReplaced();
   // Fails all pending calls, because the node is stopping. A call that may still take effect gets an error with
   // Outcome::kUnknown, whose message includes `why`. All other calls fail with `refusal`.
   void FailCalls(const absl::Status& refusal, absl::string_view why);

@@ -113,6 +113,7 @@ void CommitFeed::Rewind() {
   ++feed_generation_;
   reading_committed_ = false;
   handed_out_ = applied_end_ = reached_ = Offset(0);
+  calls_.LogReplaced();
   rewound_chunks_ = chunks_in_flight_;
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
 }
@@ -195,6 +196,7 @@ void CommitFeed::Install(LogPosition snapshot) {
   handed_out_ = snapshot.end;
   context_.snapshots->CancelWrite();
   snapshot_schedule_.Replaced(context_.Now());
+  calls_.LogReplaced();
   load_ = snapshot;
   if (!loading_) LoadNewest();
 }

@@ -103,6 +103,13 @@ void PendingProposals::AddAppended(ProposalWaiterPtr waiter) {
 
 std::vector<ProposalWaiterPtr> PendingProposals::CommitBelow(Offset end) {
   std::vector<ProposalWaiterPtr> committed;
+  if (!kept_.empty()) {
+    const auto rest = std::ranges::lower_bound(kept_, end, {}, &ProposalWaiter::base_offset);
+    committed.assign(kept_.begin(), rest);
+    kept_.erase(kept_.begin(), rest);
+    for (const ProposalWaiterPtr& waiter : committed) waiter->committed = true;
+    applying_.insert(applying_.end(), committed.begin(), committed.end());
+  }
   if (!appended_.empty() && appended_.back()->base_offset < end) committed.reserve(appended_.size());
   while (!appended_.empty() && appended_.front()->base_offset < end) {
     appended_.front()->committed = true;
@@ -119,6 +126,21 @@ void PendingProposals::AppliedBelow(Offset end) {
     by_deadline_.erase({applying_.front()->deadline, applying_.front()->sequence});
     applying_.pop_front();
   }
+}
+
+void PendingProposals::KeepBelow(Offset committed) {
+  if (promises_) return;
+  std::erase_if(appended_, [&](const ProposalWaiterPtr& waiter) {
+    if (waiter->in_session || waiter->base_offset >= committed || kept_.size() >= limits::kPendingProposalsMax)
+      return false;
+    kept_.push_back(waiter);
+    return true;
+  });
+}
+
+void PendingProposals::FailKept(const absl::Status& why) {
+  if (!kept_.empty()) failed_.push_back({{kept_.begin(), kept_.end()}, why});
+  kept_.clear();
 }
 
 void PendingProposals::Fail(const absl::Status& queued, const absl::Status& appended) {

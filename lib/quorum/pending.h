@@ -84,6 +84,11 @@ class PendingProposals {
   std::vector<ProposalWaiterPtr> CommitBelow(Offset end);
   void AppliedBelow(Offset end);
 
+  // Call it before Fail. The proposals below `committed` go on waiting for CommitBelow, which a slow state machine
+  // delays. Those of a session don't, because a repetition at the next leader gets their result sooner.
+  void KeepBelow(Offset committed);
+  // CommitBelow won't come for them.
+  void FailKept(const absl::Status& why);
   // Their leadership is over. Nothing waits here from now on but what is committed; FinishSome completes them. Those
   // with a promised place end at once: the controller goes on from there.
   void Fail(const absl::Status& queued, const absl::Status& appended);
@@ -107,6 +112,7 @@ class PendingProposals {
   std::deque<ProposalWaiterPtr> queued_;  // the first one hasn't `left`
   std::deque<ProposalWaiterPtr> appended_;
   std::deque<ProposalWaiterPtr> applying_;
+  std::vector<ProposalWaiterPtr> kept_;  // they precede appended_
   std::deque<Failed> failed_;
   uint64_t failed_through_ = 0;  // sequences up to here failed, or were committed
   bool promises_ = false;        // places in the log were promised

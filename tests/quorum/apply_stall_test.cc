@@ -1,4 +1,5 @@
 // A host's state machine that doesn't come back (F-H02), on whole nodes: who leads, what callers hear, what is said.
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 #include <thread>
@@ -35,6 +36,44 @@ struct Stalling : QuorumCluster {
     return leader;
   }
 };
+
+TEST_CASE("M-31: a committed proposal that waits for the state machine survives a hand-over", "[quorum][node]") {
+  Stalling cluster(3);
+  const int slow = cluster.Leader();
+  const int next = slow % 3 + 1;
+  cluster.At(slow).threads.Keep("quorate-apply");
+  std::vector<absl::StatusOr<Proposed>> answers;
+  for (int i = 0; i < 8; ++i) {  // more chunks than the state machine is given at once
+    cluster.At(slow).node->Propose({{"1"}, {}, absl::Minutes(1)}, [&](auto r) { answers.push_back(std::move(r)); });
+    REQUIRE(cluster.Await([&] { return cluster.At(next).machine->sum == i + 1; }));
+  }
+  cluster.At(slow).node->TransferLeadership(NodeId(next), absl::Seconds(5), nullptr);
+  REQUIRE(cluster.Await([&] { return cluster.Describe(slow).leader == NodeId(next); }));
+  const auto await_answers = [&] {
+    cluster.At(slow).threads.LetGo();
+    REQUIRE(cluster.Await([&] { return answers.size() == 8; }));
+  };
+  SECTION("it gets its result") {
+    await_answers();
+    for (size_t i = 0; i < answers.size(); ++i)
+      CHECK(answers[i].value_or(Proposed()).results == std::vector{std::to_string(i + 1)});
+    return;
+  }
+  SECTION("unless a snapshot replaces its record") {
+    cluster.Isolate(slow, true);
+    for (int round = 0; round < 2; ++round) {
+      REQUIRE(cluster.Propose(next, {"1"}).ok());
+      REQUIRE(cluster.TakeSnapshot(next).ok());
+    }
+    cluster.Isolate(slow, false);
+    REQUIRE(cluster.Await([&] { return cluster.Describe(slow).snapshot.end > Offset(0); }));
+    REQUIRE(cluster.Propose(next, {"1"}).ok());
+  }
+  SECTION("or the node stops") { cluster.At(slow).node->ShutdownAsync(absl::Seconds(1), nullptr); }
+  await_answers();
+  CHECK_FALSE(std::ranges::all_of(answers, [](const auto& answer) { return answer.ok(); }));
+  for (const auto& answer : answers) CHECK((answer.ok() || OutcomeOf(answer.status()) == Outcome::kUnknown));
+}
 
 TEST_CASE("F-H02: a leader that can't apply leads no more, and says so", "[quorum][node]") {
   Stalling cluster(3);
