@@ -66,7 +66,8 @@ void Comparisons::StepLater() {
 void Comparisons::Mark() {
   round_->is_marked = true;
   const uint64_t token = round_->token;
-  const Proposal mark{.records = {""}, .id = ProposalId{kDigestMarkSession, token, token}};
+  Proposal mark{.records = {""}, .id = ProposalId{kDigestMarkSession, token, token}};
+  mark.frees_space = true;  // it is tiny, and reaches no state machine
   caller_.Call(CallKind::kPropose, EncodeProposeCall(mark), round_->deadline, [this, token](const SideResult& result) {
     // A committed mark is skipped as a proposal of an expired session.
     if (Runs(token) && !round_->result.has_value() && !result.ok() &&

@@ -326,5 +326,13 @@ TEST_CASE("Only a remote caller may repeat a call that a stopped member has refu
   }
 }
 
+TEST_CASE("Replicas can be compared while the disks are full", "[quorum]") {
+  Quorum cluster(/*on_disk=*/false);
+  for (int id = 1; id <= 3; ++id) cluster.At(id).files.SetQuotaBytes(cluster.At(id).files.TotalBytes() + (200u << 10));
+  cluster.Pass(3);
+  REQUIRE(ReasonOf(cluster.Write(1)) == Reason::kDiskFull);
+  cluster.Compare(GENERATE(1, 2));
+}
+
 }  // namespace
 }  // namespace quorate::quorum::guards_test
