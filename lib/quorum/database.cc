@@ -329,7 +329,11 @@ std::string Database::FindLackOfRoom(int32_t migration) {
 }
 
 absl::Status Database::Migrate(const LoggedMigration& migration) {
-  return Call(absl::StrCat("migration ", migration.number), [&] { return machine_->ApplyLoggedMigration(migration); });
+  program_->set_running_migration(migration.number);
+  absl::Status status =
+      Call(absl::StrCat("migration ", migration.number), [&] { return machine_->ApplyLoggedMigration(migration); });
+  program_->set_running_migration(0);
+  return status;
 }
 
 absl::Status Database::Probe() {

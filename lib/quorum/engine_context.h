@@ -40,6 +40,8 @@
 
 namespace quorate::quorum {
 
+class OwnProgram;
+
 // ---- Commit sink ----------------------------------------------------------------------------------------------------
 //
 // CommitSink receives the records that an engine commits (engine.h). The engine and the sink exchange the structs
@@ -191,8 +193,9 @@ struct EngineContext {
   StartingState starting_state;
   DiskRoom disk_room;
   HostTurns turns{*this};
-  Tenancy* tenancy = nullptr;   // null unless a QuorumHost runs this node; set before the start
-  bool applies_inline = false;  // see inline_executor.h; likewise
+  Tenancy* tenancy = nullptr;           // null unless a QuorumHost runs this node; set before the start
+  bool applies_inline = false;          // see inline_executor.h; likewise
+  const OwnProgram* program = nullptr;  // null without a DiskStateMachine; likewise
 
   QuorumOwner owner = QuorumOwner::kMember;  // likewise
   QuorumMetrics metrics;

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
+#include "quorum/state_versions.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
@@ -48,16 +49,18 @@ void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* p
   // The lag begins anew with the first record behind a hung read. A long load is only `catching_up`.
   const bool has_caught_up = member.context.core != nullptr && member.catch_up.Describe().empty();
   const absl::Duration call_age = has_caught_up ? quorum.apply_age : absl::ZeroDuration();
+  const int32_t migration = member.context.program == nullptr ? 0 : member.context.program->running_migration();
+  const std::string cause = migration == 0 ? "" : absl::StrCat(", because it runs migration ", migration);
   if (quorum.apply_stalled) {
     problems->push_back(
-        MakeProblem("apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age)));
+        MakeProblem("apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age) + cause));
   } else if (const absl::Duration lag = std::max(member.catch_up.Lag(), call_age); lag > kApplyLagMax) {
     if (member.context.tenancy != nullptr && quorum.apply_age > kApplyLagMax) {
-      problems->push_back(MakeProblem(
-          "apply_hangs", "its state machine has applied none of the waiting records for " + text(quorum.apply_age)));
+      problems->push_back(MakeProblem("apply_hangs", "its state machine has applied none of the waiting records for " +
+                                                         text(quorum.apply_age) + cause));
     } else {
       problems->push_back(
-          MakeProblem("apply_behind", "committed records wait " + text(lag) + " for the state machine"));
+          MakeProblem("apply_behind", "committed records wait " + text(lag) + " for the state machine" + cause));
     }
   }
   const absl::Duration disk_stall = member.context.options.timeouts.disk_stall;

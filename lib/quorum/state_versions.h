@@ -7,6 +7,7 @@
 #ifndef QUORATE_QUORUM_STATE_VERSIONS_H_
 #define QUORATE_QUORUM_STATE_VERSIONS_H_
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -74,6 +75,10 @@ class OwnProgram {
   [[nodiscard]] const std::string& release() const { return program_.release; }
   [[nodiscard]] bool works_unmigrated() const { return program_.works_unmigrated; }
 
+  // The migration that the apply thread is in, or 0. Any thread may ask.
+  [[nodiscard]] int32_t running_migration() const { return running_migration_; }
+  void set_running_migration(int32_t number) { running_migration_ = number; }
+
   // Fails with kUnsupportedVersion unless this program may run `what`. A hash of 0 stands for any texts.
   [[nodiscard]] absl::Status CheckRuns(const StateVersions& versions, absl::string_view what) const;
 
@@ -81,6 +86,7 @@ class OwnProgram {
   int32_t host_version_;
   DatabaseProgram program_;
   std::vector<uint64_t> hashes_;
+  std::atomic<int32_t> running_migration_{0};
 };
 
 }  // namespace quorate::quorum

@@ -50,7 +50,7 @@ void VoterPrograms::SetProgram(const OwnProgram* program, std::function<void()> 
                                std::function<void(int32_t)> check_room) {
   check_room_ = std::move(check_room);
   shorten_log_ = std::move(shorten_log);
-  program_ = program;
+  context_.program = program_ = program;
   asks_ = has_news_ = program->migrations() > 0;
   if (LastWanted() > 0 || (asks_ && !program->works_unmigrated()))
     context_.awaited_migration = "the database is being opened";

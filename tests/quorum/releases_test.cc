@@ -1,5 +1,6 @@
 // An application's releases on whole nodes: migrations, named versions, rollbacks and refused records.
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -35,6 +36,7 @@ struct TestRelease {
   bool keeps_log = false;
   bool works_unmigrated = false;
   const bool* has_room = nullptr;  // null: always
+  std::function<void()> during_migration = {};
 };
 
 // A migration is a number, like a record. So the list of applied numbers shows what ran, and in which order.
@@ -57,6 +59,7 @@ class MigratingAdder final : public DiskStateMachine {
   absl::Status ApplyLoggedMigration(const LoggedMigration& migration) override {
     CHECK(is_committed_);
     CHECK(migration.time > absl::InfinitePast());
+    if (release_.during_migration) release_.during_migration();
     return Apply({{migration.offset, Epoch(), migration.text, nullptr, migration.time, migration.refusal}});
   }
   [[nodiscard]] DatabaseProgram DescribeDatabaseProgram() const override {
@@ -470,6 +473,24 @@ TEST_CASE("Versions keep their bytes and their hashes", "[quorum][releases]") {
   CHECK(DecodeNote(bytes, &results).value() == note);
   CHECK(HashOfRefusal(Offset(1)) == 0xE220A8397B1DCDAF);
   CHECK(ExtendMigrationsHash(ExtendMigrationsHash(0, "a"), "") == 0xBD78B8BE2579BA97U);
+}
+
+TEST_CASE("A member that a long migration holds up says so", "[quorum][releases]") {
+  ReleasesCluster cluster({.migrations = {"10"}}, /*voters=*/1);
+  REQUIRE(cluster.Write(1, "1").ok());
+  std::string complaint;
+  const auto take_long = [&] {
+    cluster.clock().Advance(absl::Seconds(6));
+    for (const HealthProblem& problem : cluster.At(1).node->Describe().problems) {
+      if (problem.kind == "apply_behind") complaint = problem.message;
+    }
+  };
+  cluster.Roll({.migrations = {"10", "100"}, .during_migration = take_long}, {1});
+  REQUIRE(cluster.LaterSum() == 111);
+  CHECK_THAT(complaint, matchers::Contains("migration 2"));
+  cluster.At(1).machine->on_apply = [&](size_t /*records*/) { take_long(); };
+  cluster.Write(1, "1").IgnoreError();
+  CHECK_THAT(complaint, !matchers::Contains("migration"));
 }
 
 }  // namespace
