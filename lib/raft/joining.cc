@@ -84,7 +84,11 @@ void Joining::NoteLeader(const std::optional<Standing>& standing, Offset high_wa
   // A replica that catches up passes through voter sets that have ended long ago.
   if (inherits_seat_ || heard_.committed <= Offset(0) || state_.high_watermark < heard_.committed) return;
   const Voter* const holder = state_.voters_in_force().FindById(state_.config.self.id);
-  inherits_seat_ = holder != nullptr && !holder->key.Matches(state_.config.self);
+  // Between the removal of its lost disk and its own addition, only the note says whose the seat is. A host's seat may
+  // have gone to another host.
+  inherits_seat_ = holder != nullptr ? !holder->key.Matches(state_.config.self)
+                                     : !state_.config.links_are_monitored &&
+                                           state_.voters_in_force().KeepsSeatFor(state_.config.self.id);
   if (inherits_seat_) state_.peers.Recheck();
 }
 

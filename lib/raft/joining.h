@@ -6,7 +6,7 @@
 //
 // A replica is *listed* if its own initial voters name it (QuorumMemberOptions::members, controller.quorum.voters).
 // That list may be outdated, so it gives no right to vote. A listed replica asks for a seat only if the leader has the
-// same list, or if the current voter set has another disk of its node (M-50). With auto_join it needs neither.
+// same list, or if the current voter set keeps a seat for its node (M-50). With auto_join it needs neither.
 //
 // A replica that an operator has removed doesn't ask to become a voter again (M-36). Otherwise it would rejoin right
 // after its removal (KAFKA-19850). A replica that another disk of its node has replaced asks as a new one does. The
@@ -71,7 +71,7 @@ class Joining {
   Wish wish_;
   HeardLeader heard_;
   std::optional<Offset> committed_at_start_;  // the lowest high watermark that this process was sent
-  bool inherits_seat_ = false;                // this process has seen another disk of its node in the current voter set
+  bool inherits_seat_ = false;  // this process has seen that the current voter set keeps a seat for its node
 };
 
 }  // namespace quorate::raft

@@ -122,5 +122,20 @@ TEST_CASE("M-50: a voter replaces its disk under a leader with another list", "[
   CHECK(cluster.ComesToVote(3));
 }
 
+TEST_CASE("M-50: a new disk keeps its claim over a restart after the lost one's removal", "[quorum][slow]") {
+  const bool is_retired = GENERATE(false, true);
+  ListedMembers cluster;
+  for (const int id : {1, 2}) cluster.Restart(id, 2);
+  const ReplicaKey lost = cluster.TakeVolume(3).first;
+  cluster.Restart(3, 3);
+  REQUIRE(cluster.Await([&] { return VotersOf(cluster, 1) == std::vector<int>{1, 2}; }));
+  cluster.Crash(3);
+  cluster.Pause();
+  REQUIRE(VotersOf(cluster, 1) == std::vector<int>{1, 2});
+  if (is_retired) REQUIRE(cluster.RemoveVoter(cluster.AwaitLeader(), lost).ok());
+  cluster.Restart(3, 3);
+  CHECK(cluster.ComesToVote(3) == !is_retired);
+}
+
 }  // namespace
 }  // namespace quorate::quorum
