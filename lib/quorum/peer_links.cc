@@ -87,10 +87,10 @@ void PeerLinks::OnMessage(Message message) {
 }
 
 void PeerLinks::OnPeerMessagePart(const PeerMessagePart& part) {
-  if (!part.is_response) return;  // the core's requests are small
   const InlineScope scope(context_.applies_inline);
   context_.strand.Enter([this, part] {
-    if (context_.runs())
+    // Only a part on the connection that carries the fetches, or their responses, holds those up.
+    if (context_.runs() && part.is_response != (context_.core->role() == ReplicaRole::kLeader))
       context_.core->ReceiveResponsePart(context_.Now(), part.from, part.from_incarnation, part.bytes);
   });
 }

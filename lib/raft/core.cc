@@ -347,6 +347,7 @@ void CoreImpl::Receive(Instant now, const Message& message) {
 
 void CoreImpl::ReceiveResponsePart(Instant now, NodeId from, IncarnationId process, size_t bytes) {
   if (!Begin(now)) return;
+  if (Leader* const leads = state_.As<Leader>()) return protocol_.leading.OnRequestPart(*leads, from, process, bytes);
   Follower* const role = state_.As<Follower>();
   if (role == nullptr || !state_.leader.CountsPart(state_.now, from, process, bytes)) return;
   // M-60. The session stays open, so the leader goes on counting this replica's fetches for check-quorum (M-09).

@@ -151,6 +151,7 @@ void Leading::On(const Message& message, const FetchRequest& request) {
     return AskForProof(*role, message, request, *replica);
   }
 
+  replica->arriving.Ended();
   replica->priority = request.priority;
   replica->busy = request.busy;
   // F-D12: a record that waits for a possible successor to appear doesn't wait for that successor's disk.
@@ -179,6 +180,16 @@ void Leading::On(const Message& message, const FetchRequest& request) {
   replica->CompareWith(state_.now, state_.log.end_offset());
   role->push_needed = true;
   AdvanceHighWatermark(*role);
+}
+
+// M-60: the replica's fetches queue behind that request, so its bytes stand for one that asks for a sign of life.
+void Leading::OnRequestPart(Leader& role, NodeId from, IncarnationId process, size_t bytes) {
+  for (auto& [key, replica] : role.replicas.replicas()) {
+    if (key.id != from || !replica.open() || replica.incarnation() != process) continue;
+    if (!replica.arriving.Grew(state_.now, bytes)) continue;
+    replica.Fetched(state_.now);
+    replica.owes_answer = role.push_needed = true;
+  }
 }
 
 void Leading::StepReadmissions(Leader& role) {

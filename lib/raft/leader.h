@@ -33,6 +33,7 @@ class Leading {
   void AnnounceLongWork(Leader& role);
   void On(const Message& message, const BeginEpochResponse& response);
   void On(const Message& message, const FetchRequest& request);
+  void OnRequestPart(Leader& role, NodeId from, IncarnationId process, size_t bytes);
   // Appends a barrier if a blank voter needs one, and serves the replicas whose wait is over (readmission.h).
   void StepReadmissions(Leader& role);
   void PushAll(Leader& role);

@@ -33,6 +33,7 @@
 #include "quorate/messages.h"
 #include "quorate/types.h"
 #include "quorate/voter_change.h"
+#include "raft/arriving_message.h"
 #include "raft/voter_set.h"
 
 namespace quorate::raft {
@@ -132,6 +133,7 @@ class Progress {
   LogPosition whole_snapshot;  // the last one that it was sent to the end
   bool contested = false;      // another directory has asked for this seat
   BlankLife blank;
+  ArrivingMessage arriving;  // the requests since its last fetch
   // For sleep.h: no message has been lost since its last fetch; and its silence means that it is caught up.
   bool may_sleep = false;
   bool asleep = false;

@@ -3,7 +3,7 @@ quorate_test(quorum
           engine_test.cc giving_up_test.cc history_test.cc
           host_test.cc host_versions_test.cc releases_test.cc invariants_test.cc large_snapshot_test.cc large_state_test.cc
           backup_test.cc lasting_trouble_test.cc readiness_test.cc
-          busy_member_test.cc member_events_test.cc level_gate_test.cc listed_members_test.cc
+          busy_member_test.cc member_events_test.cc level_gate_test.cc listed_members_test.cc narrow_link_test.cc
           lone_survivor_test.cc members_test.cc membership_test.cc moved_members_test.cc peer_versions_test.cc voter_plan_test.cc
           pending_test.cc quorum_cluster.cc quorum_node_test.cc recover_test.cc shutdown_test.cc
           snapshot_recovery_test.cc snapshot_schedule_test.cc snapshot_serving_test.cc snapshot_test.cc
