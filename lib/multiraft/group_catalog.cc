@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/invariant.h"
 #include "multiraft/group_snapshots.h"
 #include "multiraft/group_stores.h"
 #include "quorate/status.h"
@@ -86,7 +87,7 @@ absl::Status GroupCatalog::Open() {
     const absl::StatusOr<DirectoryId> directory = DirectoryId::Parse(name.substr(name.find('.') + 1));
     const std::optional<Definition> definition = group.ok() && directory.ok() ? Find(*group) : std::nullopt;
     if (!definition.has_value() || (IsLive(definition) && definition->directory == *directory)) continue;
-    status.Update(quorum::RemoveTree(files, storage::JoinPath(folder_, name)));
+    status.Update(RemoveFolder(*group, *directory));
   }
   const size_t groups = Groups().size();
   const SharedLog::Change change(*parts_.log);
@@ -128,6 +129,13 @@ LogPosition GroupCatalog::Reach(const ClusterId& group) const {
 
 void GroupCatalog::Define(SharedLog::Change& change, const ClusterId& group, Definition definition) {
   if (definition.directory.is_zero()) definition.directory = NewDirectoryId(*parts_.random);
+  // A replica that began again under its old id would have forgotten its votes, and could vote twice.
+  if (const std::optional<Definition> old = DefinitionIn(change, group)) {
+    const InvariantScope invariants;
+    QUORATE_INVARIANT(definition.directory != old->directory, "group=", group.ToString());
+    change.HaltIfBroken();
+    if (!change.status().ok()) return;
+  }
   change.Write(change.groups().try_emplace(group, StoredGroup{group}).first->second, EntryType::kDefinition,
                EncodeDefinition(definition));
   ++live_groups_;
@@ -195,16 +203,29 @@ void GroupCatalog::Delete(const ClusterId& group, Done done) {
                        EncodeDefinition({Origin::kDeleted, old->generation, old->directory}));
         }
       }
-      return change.WhenDurable([this, folder = FolderOf(group, old->directory),
-                                 done = std::move(done)](const absl::Status& written) mutable {
-        // Should this fail, the next start removes the folder.
-        if (written.ok())
-          parts_.disk->Post([this, folder] { quorum::RemoveTree(parts_.storage.files, folder).IgnoreError(); });
-        std::move(done)(written);
-      });
+      return change.WhenDurable(
+          [this, group, replica = old->directory, done = std::move(done)](const absl::Status& written) mutable {
+            // Should this fail, the next start removes the folder.
+            if (written.ok()) parts_.disk->Post([this, group, replica] { RemoveFolder(group, replica).IgnoreError(); });
+            std::move(done)(written);
+          });
     }
   }
   std::move(done)(refusal);
+}
+
+absl::Status GroupCatalog::RemoveFolder(const ClusterId& group, const DirectoryId& replica) {
+  {
+    const InvariantScope invariants;
+    SharedLog::Change change(*parts_.log);
+    const std::optional<Definition> stored = DefinitionIn(change, group);
+    const bool is_deleted = stored.has_value() && (stored->origin == Origin::kDeleted || stored->directory != replica);
+    if (!QUORATE_INVARIANT(is_deleted, "group=", group.ToString(), " replica=", replica.ToString())) {
+      change.HaltIfBroken();
+      return change.status();
+    }
+  }
+  return quorum::RemoveTree(parts_.storage.files, FolderOf(group, replica));
 }
 
 void GroupCatalog::NoteDisplaced(DirectoryId replica) {

@@ -92,6 +92,7 @@ class GroupCatalog {
 
   [[nodiscard]] std::string RestoreOf(const ClusterId& group) const;
   void Define(SharedLog::Change& change, const ClusterId& group, Definition definition);
+  absl::Status RemoveFolder(const ClusterId& group, const DirectoryId& replica);  // blocks
   void Tell(const GroupEvent& event, const DirectoryId& directory);
 
   const Parts parts_;

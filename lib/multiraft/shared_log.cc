@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/final_error.h"
+#include "base/invariant.h"
 #include "base/send_scope.h"
 #include "quorate/status.h"
 
@@ -13,6 +14,13 @@ namespace {
 
 // Damage destroys a whole block, so blocks are small. One batch may be larger.
 constexpr size_t kBlockBytesWanted = 32u << 10;
+
+// Only the first batch is checked, because a walk over all would keep the log's lock for too long.
+bool NeedsBlockBelow(const GroupIndex& index, Offset start) {
+  const auto is_freed = [start](Offset block) { return block != kNoOffset && block < start; };
+  return is_freed(index.definition().block) || is_freed(index.vote().block) || is_freed(index.bounds_block()) ||
+         (!index.batches().empty() && is_freed(index.batches().begin()->second.place.block));
+}
 
 }  // namespace
 
@@ -133,6 +141,18 @@ void SharedLog::Change::WriteDigest() {
   if (log_.digest_.uncovered_bytes() > 0) log_.SealDigest();
 }
 
+// The callbacks are posted, because the caller may hold locks that they need.
+void SharedLog::Change::HaltIfBroken() {
+  const absl::Status broken = InvariantScope::Take();
+  if (broken.ok() || !log_.dead_.ok()) return;
+  log_.dead_ = broken;
+  log_.parts_.timer->Post([log = &log_, broken] {
+    log->parts_.log_sink->Write(LogLevel::kError, "multiraft",
+                                absl::StrCat("event=invariant_broken cause=\"", broken.message(), "\""));
+    log->AnnounceFailure(broken);
+  });
+}
+
 // ---- Writing ----
 
 void SharedLog::Seal(std::string entries) {
@@ -204,6 +224,15 @@ void SharedLog::OnWritten(const absl::Status& written) {
 }
 
 void SharedLog::Trim(Offset start, Done done) {
+  {
+    const InvariantScope invariants;
+    Change change(*this);
+    for (const auto& [id, group] : groups_) {
+      if (!QUORATE_INVARIANT(!NeedsBlockBelow(group.index, start), "group=", id.ToString(), " start=", start.value()))
+        break;
+    }
+    change.HaltIfBroken();
+  }
   RelockableLock lock(mutex_);
   if (!dead_.ok()) {
     lock.Unlock();
@@ -223,6 +252,12 @@ void SharedLog::Fail(const absl::Status& cause) {
   RelockableLock lock(mutex_);
   if (!dead_.ok()) return;
   dead_ = cause;
+  lock.Unlock();
+  AnnounceFailure(cause);
+}
+
+void SharedLog::AnnounceFailure(const absl::Status& cause) {
+  RelockableLock lock(mutex_);
   std::deque<Waiter> waiters = std::exchange(waiters_, {});
   lock.Unlock();
   for (Waiter& waiter : waiters) std::move(waiter.done)(cause);

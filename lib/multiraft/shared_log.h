@@ -90,6 +90,8 @@ class SharedLog {
     // `done` runs when all entries up to now are durable, on the log's thread. Callbacks keep the order of the calls.
     void WhenDurable(Done done);
     void WriteDigest();
+    // Ends the log if an invariant has broken in the innermost InvariantScope. Nothing more reaches the disk.
+    void HaltIfBroken();
 
    private:
     SharedLog& log_;
@@ -129,6 +131,7 @@ class SharedLog {
   void StartWrite();
   void OnWritten(const absl::Status& written);
   void Fail(const absl::Status& cause);
+  void AnnounceFailure(const absl::Status& cause);
 
   Parts parts_;
   Sizes sizes_;

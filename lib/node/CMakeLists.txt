@@ -21,7 +21,7 @@ quorate_room(cluster
           ../reports/broker_probes.cc ../reports/broker_watch.cc ../reports/disk_probe.cc
           ../reports/log_reporter.cc advertised_names.cc
   SEEDED_SOURCES ../raft_topics/decisions.cc ../shards/log_memory.cc ../shards/shard_table.cc ../shards/term_keeper.cc
-          ../raft_topics/recovery_marks.cc
+          ../raft_topics/recovery_marks.cc ../raft_topics/guards.cc ../shards/guards.cc
           ../monitor/in_sync.cc ../raft_topics/plane_health.cc
   DEPENDS quorate::http quorate::kafka_core quorate::member quorate::multiraft quorate::status)
 if(NOT QUORATE_NODE)

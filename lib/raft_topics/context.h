@@ -6,6 +6,7 @@
 #ifndef QUORATE_RAFT_TOPICS_CONTEXT_H_
 #define QUORATE_RAFT_TOPICS_CONTEXT_H_
 
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -27,6 +28,7 @@ struct Context {
   std::shared_ptr<LogSink> log_sink = {};
   requests::Requests* requests = nullptr;
   multiraft::Host* host = nullptr;
+  std::function<void(absl::Status)> halt = {};  // the whole node; only on `lane`
   // It stops before the parts end. A callback that may outlive them holds it, and does nothing but post to it.
   std::shared_ptr<multiraft::Lane> lane = {};
 

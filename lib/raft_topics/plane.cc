@@ -19,6 +19,7 @@
 #include "raft_topics/context.h"
 #include "raft_topics/controller_calls.h"
 #include "raft_topics/decisions.h"
+#include "raft_topics/guards.h"
 #include "raft_topics/plane_health.h"
 #include "raft_topics/reconciler.h"
 #include "raft_topics/replica_table.h"
@@ -272,6 +273,7 @@ absl::Status HostedPlane::Open(Parts parts) {
   context_.workers = workers_ == nullptr ? parts.storage.executors : workers_.get();
   context_.log_sink = host.options.log_sink;
   context_.requests = parts.requests;
+  context_.halt = parts.halt;
   context_.lane = std::make_shared<multiraft::Lane>(parts.storage.executors, "quorate-topics");
   host.on_disk_failed = [lane = context_.lane, halt = parts.halt](const absl::Status& cause) {
     lane->Post([halt, cause] { halt(cause); });
@@ -454,6 +456,7 @@ void HostedPlane::Found(const PartitionId& id) {
     return;
   }
   AddAddresses(&first->voters);
+  if (!GuardFounding(context_, id, *first)) return;
   // The watcher hears of the replica once it is durable.
   catalog.Create({group}, *first, [](const absl::Status& /*result*/) {});
 }

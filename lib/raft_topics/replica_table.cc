@@ -11,6 +11,7 @@
 #include "quorum/disk_state_machine_cast.h"
 #include "quorum/guarded.h"
 #include "raft_topics/controller_calls.h"
+#include "raft_topics/guards.h"
 #include "storage/layout.h"
 
 namespace quorate::raft_topics {
@@ -158,6 +159,7 @@ void ReplicaTable::Review(const ClusterId& group) {
     });
   }
   const bool keeps = slot.fate == Fate::kSetAside;
+  if (!GuardDeletion(context_, {group, slot.removed == stored->directory, slot.is_given_up, keeps})) return;
   context_.Log(keeps ? LogLevel::kWarning : LogLevel::kInfo,
                absl::StrCat("event=", keeps ? "replica_set_aside" : "replica_deleted", " partition=\"",
                             NameOf(slot.info), "\" group=", group.ToString()));

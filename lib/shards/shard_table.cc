@@ -9,6 +9,7 @@
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
 #include "quorate/status.h"
+#include "shards/guards.h"
 
 namespace quorate::shards {
 namespace {
@@ -63,7 +64,8 @@ std::shared_ptr<ShardTable> ShardTable::Make(Parts parts) {
                cause = std::move(cause)](ShardTable& self) { self.failures_.OnFailed(id, topic, term, cause); });
   };
   table->keeper_ = std::make_shared<TermKeeper>(table->context_, table->parts_.requests,
-                                                std::bind_front(&ShardTable::FindUse, table.get()));
+                                                std::bind_front(&ShardTable::FindUse, table.get()),
+                                                std::bind_front(&ShardTable::IsReliedOn, table.get()));
   return table;
 }
 
@@ -521,6 +523,13 @@ TermKeeper::Use ShardTable::FindUse(const metadata::TermRecord& term) const {
   return {.draining = drains ? entry.shard : nullptr};
 }
 
+bool ShardTable::IsReliedOn(const metadata::TermId& term) const {
+  const auto found = entries_.find(term.partition);
+  const HostedShard* const shard = found == entries_.end() ? nullptr : found->second.shard.get();
+  return shard != nullptr && shard->token() == term.epoch &&
+         (shard->HoldsLease(absl::ZeroDuration()) || shard->promised_until() > parts_.clock->Now());
+}
+
 void ShardTable::UpdateShard(Entry& entry, const PartitionInfo* info) {
   HostedShard& shard = *entry.shard;
   const bool is_assigned = info != nullptr && info->leader_epoch == shard.token() && shard.broker_epoch() == epoch_;
@@ -577,6 +586,7 @@ void ShardTable::TakeStep(const PartitionId& id, Entry& entry, const PartitionIn
   if (info == nullptr) {
     // After a recovery, the restored metadata may lack what was assigned later.
     if (!entry.has_log || image_->has_unconfirmed_recovery()) return;
+    if (!GuardRemoval(*context_, *image_, epoch_, id)) return;
     entry.has_log = false;
     return CallPlane({id, "the data plane's OnRemoved"}, entry, [this, id] { parts_.plane->OnRemoved(id); });
   }
@@ -659,6 +669,8 @@ bool ShardTable::OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& m
 }
 
 void ShardTable::BeginShard(const PartitionId& id, Entry& entry, const PartitionInfo& info) {
+  if (info.leader == parts_.options.self && !GuardAcquisition(*context_, *image_, epoch_, id, info.leader_epoch))
+    return;
   const auto shard = entry.shard = std::make_shared<HostedShard>(context_, id, entry.topic, epoch_, info, entry.memory,
                                                                  image_->FindBroker(info.leader));
   entry.hands_over = false;

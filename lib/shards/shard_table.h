@@ -179,6 +179,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   void HandOver(const PartitionId& id, Entry& entry);
   [[nodiscard]] bool IsFree(const PartitionId& id, const Entry& entry) const;
   [[nodiscard]] TermKeeper::Use FindUse(const metadata::TermRecord& term) const;
+  [[nodiscard]] bool IsReliedOn(const metadata::TermId& term) const;
   void FailPartition(const PartitionId& id, const absl::Status& why);
   void BeginShard(const PartitionId& id, Entry& entry, const PartitionInfo& info);
   void ReadLog(const PartitionId& id, Entry& entry, const PartitionInfo& info);

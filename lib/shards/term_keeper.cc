@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "metadata/image_state.h"
+#include "shards/guards.h"
 
 namespace quorate::shards {
 namespace {
@@ -33,7 +34,10 @@ TermKeeper::Freed TermKeeper::OnImage(MetadataImagePtr image, BrokerEpoch epoch)
                           const metadata::TermRecord* now) {
     if (now != nullptr) {
       Watched& watched = terms_[id];
-      if (before == nullptr || before->renewals != now->renewals) watched.expires_at = ExpiryOf(*now);
+      if (before == nullptr || before->renewals != now->renewals) {
+        watched.held_until = context_->clock->Now() + absl::Milliseconds(now->lease_ms);
+        watched.expires_at = ExpiryOf(*now);
+      }
       watched.term = *now;
     } else if (before != nullptr) {
       terms_.erase(id);
@@ -102,7 +106,10 @@ void TermKeeper::Send(std::vector<Step> steps) {
   request.broker_epoch = epoch_.value();
   absl::Duration timeout = kSettleTimeoutMax;
   for (const Step& step : steps) {
-    const metadata::TermRecord& term = terms_.at(step.id).term;
+    const Watched& watched = terms_.at(step.id);
+    const metadata::TermRecord& term = watched.term;
+    if (step.action == wire::kReleaseTerm && !GuardRelease(*context_, term, is_relied_on_(step.id))) return;
+    if (step.action == wire::kExpireTerm && !GuardExpiry(*context_, term, watched.held_until)) return;
     timeout = std::clamp(absl::Milliseconds(term.lease_ms) / 2, kSettleTimeoutMin, timeout);
     wire::SettleTermsRequest::Term& item = request.terms.emplace_back();
     item.action = step.action;

@@ -38,14 +38,19 @@ class TermKeeper : public std::enable_shared_from_this<TermKeeper> {
     std::shared_ptr<HostedShard> draining = nullptr;  // set while the lease is to be renewed
   };
   using FindUse = std::function<Use(const metadata::TermRecord&)>;
+  using IsReliedOn = std::function<bool(const metadata::TermId&)>;  // for GuardRelease
   // Where terms may be able to begin now.
   struct Freed {
     std::vector<PartitionId> partitions;
     std::set<TopicId> topics;
   };
 
-  TermKeeper(std::shared_ptr<ShardContext> context, requests::Requests* requests, FindUse find_use)
-      : context_(std::move(context)), requests_(requests), find_use_(std::move(find_use)) {}
+  TermKeeper(std::shared_ptr<ShardContext> context, requests::Requests* requests, FindUse find_use,
+             IsReliedOn is_relied_on)
+      : context_(std::move(context)),
+        requests_(requests),
+        find_use_(std::move(find_use)),
+        is_relied_on_(std::move(is_relied_on)) {}
 
   // `epoch` is that of this process's registration in `image`. With kNoBrokerEpoch, the keeper rests.
   Freed OnImage(MetadataImagePtr image, BrokerEpoch epoch);
@@ -55,6 +60,7 @@ class TermKeeper : public std::enable_shared_from_this<TermKeeper> {
  private:
   struct Watched {
     metadata::TermRecord term = {};
+    Instant held_until = {};  // for GuardExpiry
     Instant expires_at = {};
     Instant quiet_until = {};  // the controller has answered, and the metadata will follow
   };
@@ -75,6 +81,7 @@ class TermKeeper : public std::enable_shared_from_this<TermKeeper> {
   const std::shared_ptr<ShardContext> context_;
   requests::Requests* const requests_;
   const FindUse find_use_;
+  const IsReliedOn is_relied_on_;
   MetadataImagePtr image_ = MetadataImage::Empty();
   BrokerEpoch epoch_ = kNoBrokerEpoch;
   std::map<metadata::TermId, Watched> terms_;
