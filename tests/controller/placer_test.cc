@@ -314,6 +314,31 @@ TEST_CASE("An absent node's replicas are rebuilt after the delay, a few at a tim
   CHECK(fleet.At(sole).replicas == Nodes({3}));
 }
 
+TEST_CASE("Rebuilt replicas that never catch up hold up no others", "[placer]") {
+  Fleet fleet(3, RebuildsAfterAMinute());
+  const TopicId logs = fleet.Topic("logs", 10, 3, "replicated");
+  const auto catch_up_on = [&](int node) {
+    for (int p = 0; p < 10; ++p) {
+      if (std::ranges::count(fleet.At({logs, p}).adding_replicas, NodeId(node)) > 0)
+        REQUIRE(fleet.Propose({logs, p}, Nodes({1, 2, node})));
+    }
+  };
+  fleet.Add(4);
+  fleet.Crash(3);
+  fleet.Run(65);
+  CHECK(fleet.image()->ReplicaCount(NodeId(4)) == 4);
+  // Without another node, the stuck copies only give their turns up.
+  fleet.Run(60);
+  CHECK(fleet.image()->ReplicaCount(NodeId(4)) == 8);
+  fleet.Add(5);
+  for (int round = 0; round < 3; ++round) {
+    fleet.Run(2);
+    catch_up_on(5);
+  }
+  for (const int node : {3, 4}) CHECK(fleet.image()->ReplicaCount(NodeId(node)) == 0);
+  CHECK(fleet.image()->IsrCount(NodeId(5)) == 10);
+}
+
 TEST_CASE("By default, replicas wait for their node, and its leaderships spread", "[placer]") {
   Fleet fleet(4);
   fleet.Topic("logs", 24, 3, "replicated");

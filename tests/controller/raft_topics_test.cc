@@ -311,6 +311,24 @@ TEST_CASE("Rebuilds leave a node that completes no copy, unless it is the only c
   CHECK(fleet.Held() == std::vector<int>{70, 70, 0, 0, 70});
 }
 
+TEST_CASE("Rebuilds pass a node that completes no copy, long before it loses its own", "[raft_topics]") {
+  ControllerConfig config = TestConfig();
+  config.replace_absent_replicas_after = absl::Minutes(5);
+  config.leader_balance_interval = absl::InfiniteDuration();
+  RaftFleet fleet(3, config);
+  fleet.Groups("t", 200);
+  fleet.Crash(3);
+  fleet.Obey();
+  fleet.AddHost(4);
+  fleet.AddHost(5);
+  fleet.Run(300);
+  for (int round = 0; round < 9; ++round) {
+    fleet.Run(10);
+    fleet.Obey(NodeId(4));
+  }
+  CHECK(fleet.Held() == std::vector<int>{200, 200, 64, 64, 136});
+}
+
 TEST_CASE("A rebalance unpins Raft partitions, and begins all their moves", "[raft_topics]") {
   ControllerConfig config = TestConfig();
   const bool is_pinned = GENERATE(true, false);
