@@ -123,7 +123,7 @@ void LogReporter::Stop() {
 
 void LogReporter::ReportSoonLocked() {
   backoff_.Reset();
-  if (!batch_.has_value()) ScheduleRoundLocked(absl::ZeroDuration());
+  if (batch_ == nullptr) ScheduleRoundLocked(absl::ZeroDuration());
 }
 
 void LogReporter::ScheduleRoundLocked(absl::Duration delay) {
@@ -131,7 +131,7 @@ void LogReporter::ScheduleRoundLocked(absl::Duration delay) {
   if (timer_ != Executor::kNoTimer) executor_->Cancel(timer_);
   timer_ = executor_->PostAt(clock_->Now() + delay, [self = shared_from_this()] {
     const MutexLock lock(self->mutex_);
-    if (self->stopped_ || self->batch_.has_value()) return;
+    if (self->stopped_ || self->batch_ != nullptr) return;
     self->ReadBatchLocked(PartitionId());
   });
 }
@@ -150,7 +150,8 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
   const BrokerInfo* broker = image_->FindBroker(self_);
   if (broker == nullptr || broker->epoch != epoch_ || image_->quorate_version() < kQuorateVersionElr) return;
   if (AwaitsUnfencingLocked(*broker)) return;
-  batch_ = Batch{{self_, epoch_}, std::nullopt, 1, image_->quorate_version() >= metadata::kQuorateVersionDoubts};
+  batch_ = std::make_shared<Batch>(
+      Batch{{self_, epoch_}, std::nullopt, 0, image_->quorate_version() >= metadata::kQuorateVersionDoubts});
   batch_->request.may_pack = image_->quorate_version() >= kQuorateVersionPackedReports;
   PartitionInfo partition;
   std::optional<PartitionId> at = watched_.First(from);
@@ -164,56 +165,72 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
       if (HasRoleOrMayGetOne(partition, self_))
         batch_->request.partitions.push_back({*at, partition.leader_epoch, {}, true});
     } else if (const std::optional<LogSource::Reading> dormant = logs_->ReadDormant(*at, partition)) {
-      AddReadingLocked(*at, partition, *dormant);
-    } else {
+      AddReadingLocked(*batch_, *at, partition, *dormant);
+    } else if (unread_.insert(*at).second) {
       ++batch_->unread;
-      logs_->Read(*at, partition,
-                  [self = shared_from_this(), id = *at, partition](const std::optional<LogSource::Reading>& reading) {
-                    self->OnLogRead(id, partition, reading);
-                  });
+      logs_->Read(
+          *at, partition,
+          [self = shared_from_this(), batch = batch_, id = *at, partition](
+              const std::optional<LogSource::Reading>& reading) { self->OnLogRead(batch, id, partition, reading); });
     }
   }
   batch_->next = at;
-  FinishReadLocked();
+  if (batch_->unread == 0) return SendSoonLocked(batch_);
+  if (logs_->patience() == absl::InfiniteDuration()) return;
+  timer_ = executor_->PostAt(clock_->Now() + logs_->patience(),
+                             [self = shared_from_this(), batch = batch_] { self->Send(batch); });
 }
 
-void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partition,
+void LogReporter::OnLogRead(const BatchPtr& batch, const PartitionId& id, const PartitionInfo& partition,
                             const std::optional<LogSource::Reading>& reading) {
   const MutexLock lock(mutex_);
   if (stopped_) return;
-  batch_->has_doubts = image_->quorate_version() >= metadata::kQuorateVersionDoubts;  // the level may have risen
-  if (reading.has_value()) AddReadingLocked(id, partition, *reading);
-  FinishReadLocked();
+  unread_.erase(id);
+  batch->has_doubts = image_->quorate_version() >= metadata::kQuorateVersionDoubts;  // the level may have risen
+  if (reading.has_value()) AddReadingLocked(*batch, id, partition, *reading);
+  if (--batch->unread == 0 || batch->was_sent) SendSoonLocked(batch);
+  if (!batch->was_sent) return;
+  // The controller ignores an outdated report, and the rounds since the change have skipped this log.
+  const metadata::PartitionState* const now = image_->state().topics().FindState(id);
+  if (batch->request.epoch != epoch_ || (now != nullptr && now->leader_epoch() != partition.leader_epoch))
+    ReportSoonLocked();
 }
 
-void LogReporter::AddReadingLocked(const PartitionId& id, const PartitionInfo& partition,
+void LogReporter::AddReadingLocked(Batch& batch, const PartitionId& id, const PartitionInfo& partition,
                                    const LogSource::Reading& reading) {
-  const metadata::LogDoubt doubt = batch_->has_doubts ? reading.doubt : metadata::LogDoubt::kNone;
+  const metadata::LogDoubt doubt = batch.has_doubts ? reading.doubt : metadata::LogDoubt::kNone;
   const controller::ReplicaLog& log = reading.log;
   if (partition.leader == kNoNode || log.intact_end < log.end || doubt == metadata::LogDoubt::kLost)
-    batch_->request.partitions.push_back({id, partition.leader_epoch, log, reading.offline, doubt});
+    batch.request.partitions.push_back({id, partition.leader_epoch, log, reading.offline, doubt});
   const size_t epochs = std::min(reading.earlier.size(), EarlierEpochsToReport(logs_->kind(), partition, self_));
   for (const controller::ReplicaLog& earlier : std::span(reading.earlier).last(epochs))
-    batch_->request.partitions.push_back({id, partition.leader_epoch, earlier, false, doubt});
+    batch.request.partitions.push_back({id, partition.leader_epoch, earlier, false, doubt});
 }
 
-void LogReporter::FinishReadLocked() {
-  if (--batch_->unread == 0) executor_->Post([self = shared_from_this()] { self->Send(); });
+void LogReporter::SendSoonLocked(const BatchPtr& batch) {
+  if (!std::exchange(batch->is_due, true)) executor_->Post([self = shared_from_this(), batch] { self->Send(batch); });
 }
 
-void LogReporter::Send() {
+// Only a batch's first request continues the round. The next round repeats a late one that fails.
+void LogReporter::Send(const BatchPtr& batch) {
   RelockableLock lock(mutex_);
   if (stopped_) return;
-  controller::ReportLogsRequest request = std::move(batch_->request);
+  batch->is_due = false;
+  const bool is_first = !std::exchange(batch->was_sent, true);
+  if (is_first && timer_ != Executor::kNoTimer) executor_->Cancel(std::exchange(timer_, Executor::kNoTimer));
+  auto logs = std::exchange(batch->request.partitions, {});
+  controller::ReportLogsRequest request = batch->request;
+  request.partitions = std::move(logs);
   lock.Unlock();
-  if (request.partitions.empty()) return OnSent(true);
+  if (request.partitions.empty()) return is_first ? OnSent(true) : void();
   CallContext context;
   context.as_node = true;
   context.deadline = clock_->Now() + kReportTimeout;
-  requests_->Call(std::move(request), context,
-                  [self = shared_from_this()](const absl::StatusOr<controller::ReportLogsResponse>& response) {
-                    self->OnSent(response.ok());
-                  });
+  requests_->Call(
+      std::move(request), context,
+      [self = shared_from_this(), is_first](const absl::StatusOr<controller::ReportLogsResponse>& response) {
+        if (is_first) self->OnSent(response.ok());
+      });
 }
 
 void LogReporter::OnSent(bool ok) {

@@ -10,7 +10,7 @@
 //
 // The reporter works in rounds. One round reports all these logs, in as many consecutive requests as it takes. The
 // controller keeps reports only in memory. The reporter therefore repeats the rounds, with a backoff, for as long as it
-// has anything to report.
+// has anything to report. A log that takes longer than its source's patience follows in a request of its own.
 //
 // Thread-safe. The work runs on the executor.
 #ifndef QUORATE_REPORTS_LOG_REPORTER_H_
@@ -57,7 +57,10 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
     std::optional<PartitionId> next;
     size_t unread = 0;        // logs that the source has yet to describe
     bool has_doubts = false;  // quorate.version allows them
+    bool is_due = false;      // a Send is posted
+    bool was_sent = false;    // the round has gone on, and `request` gathers the late logs
   };
+  using BatchPtr = std::shared_ptr<Batch>;
 
   [[nodiscard]] bool MustWatch(const MetadataImage& image, const metadata::PartitionState& partition) const;
   void WatchOfflineReplicas();
@@ -65,12 +68,12 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   void ScheduleRoundLocked(absl::Duration delay) QUORATE_REQUIRES(mutex_);
   [[nodiscard]] bool AwaitsUnfencingLocked(const BrokerInfo& broker) const QUORATE_REQUIRES(mutex_);
   void ReadBatchLocked(const PartitionId& from) QUORATE_REQUIRES(mutex_);
-  void OnLogRead(const PartitionId& id, const PartitionInfo& partition,
+  void OnLogRead(const BatchPtr& batch, const PartitionId& id, const PartitionInfo& partition,
                  const std::optional<LogSource::Reading>& reading);
-  void AddReadingLocked(const PartitionId& id, const PartitionInfo& partition, const LogSource::Reading& reading)
-      QUORATE_REQUIRES(mutex_);
-  void FinishReadLocked() QUORATE_REQUIRES(mutex_);
-  void Send();
+  void AddReadingLocked(Batch& batch, const PartitionId& id, const PartitionInfo& partition,
+                        const LogSource::Reading& reading) QUORATE_REQUIRES(mutex_);
+  void SendSoonLocked(const BatchPtr& batch) QUORATE_REQUIRES(mutex_);
+  void Send(const BatchPtr& batch);
   void OnSent(bool ok);
 
   const NodeId self_;
@@ -88,7 +91,8 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   // The replicas in failed directories. They stay in watched_, because each new controller needs the report again.
   absl::btree_set<PartitionId> offline_ QUORATE_GUARDED_BY(mutex_);
   absl::btree_set<PartitionId> resigning_ QUORATE_GUARDED_BY(mutex_);
-  std::optional<Batch> batch_ QUORATE_GUARDED_BY(mutex_);  // set during a round
+  absl::btree_set<PartitionId> unread_ QUORATE_GUARDED_BY(mutex_);  // of all batches; later rounds skip them
+  BatchPtr batch_ QUORATE_GUARDED_BY(mutex_);                       // set during a round
   Backoff backoff_ QUORATE_GUARDED_BY(mutex_){absl::Milliseconds(100), kPauseMax};
   Executor::TimerId timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/time/time.h"
 #include "controller/requests.h"
 #include "metadata/log_doubt.h"
 #include "quorate/metadata.h"
@@ -34,6 +35,8 @@ class LogSource {
   [[nodiscard]] virtual metadata::LogDoubt worst_doubt() const = 0;
   // `done` runs on any thread, but never inside the call. A source that has stopped may drop it.
   virtual void Read(const PartitionId& id, const PartitionInfo& partition, Done done) = 0;
+  // How long the other logs' reports wait for one Read.
+  [[nodiscard]] virtual absl::Duration patience() const { return absl::InfiniteDuration(); }
   // Spares the call of Read for a replica that has no log yet. Returns nullopt if Read must decide.
   [[nodiscard]] virtual std::optional<Reading> ReadDormant(const PartitionId& /*id*/,
                                                            const PartitionInfo& /*partition*/) const {

@@ -628,7 +628,7 @@ void ShardTable::FailPartition(const PartitionId& id, const absl::Status& why) {
   if (entry.claim.has_value() && entry.memory != nullptr) entry.memory->Resign("its shard can't begin");
   failures_.OnFailed(id, entry.topic->name, entry.claim.has_value() ? entry.claim->epoch : ShardFailures::kNoTerm,
                      why.message());
-  // The reports of other partitions travel in the same request.
+  // The reporter asks about the partition again only after an answer.
   for (Done& read : std::exchange(entry.reads, {})) std::move(read)(std::nullopt);
   for (Done& read : std::exchange(entry.begun_reads, {})) std::move(read)(std::nullopt);
   Touch(id);

@@ -100,6 +100,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   // ---- LogSource ----
   [[nodiscard]] TopicKind kind() const override { return TopicKind::kReplicated; }
   [[nodiscard]] metadata::LogDoubt worst_doubt() const override { return metadata::kDoubtOfApplications; }
+  [[nodiscard]] absl::Duration patience() const override { return absl::Milliseconds(100); }
   void Read(const PartitionId& id, const PartitionInfo& partition, Done done) override;
 
  private:

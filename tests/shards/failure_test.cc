@@ -3,6 +3,7 @@
 #include <future>
 #include <stdexcept>
 
+#include "absl/cleanup/cleanup.h"
 #include "quorate/system.h"
 #include "shards/plane_threads.h"
 #include "shards/planes.h"
@@ -116,6 +117,30 @@ TEST_CASE("A call that hangs costs its node only that partition") {
   CHECK(AwaitOwner(planes, 0)->leader() != NodeId(1));
   CHECK(AwaitOwner(planes, 1)->leader() == NodeId(1));
   may_return = true;
+}
+
+TEST_CASE("A slow description of one log delays no other partition's election") {
+  std::atomic<bool> is_slow = true;
+  Planes planes([](NodeOptions& options) {
+    IsolateShards(options);
+    options.data_plane_stall = absl::Minutes(10);
+  });
+  const absl::Cleanup release = [&] { is_slow = false; };
+  RequireOk(planes->CreateTopic({.name = "log",
+                                 .assignments = {{NodeId(2)}, {NodeId(2)}},
+                                 .configs = {{"quorate.data.plane", "replicated"}, {"quorate.lease.ms", "0"}}}));
+  REQUIRE(planes.ComesTo({0, 2, 0}));
+  RequireOk(planes->Stop(2));
+  planes.Change([&](Behavior& b) {
+    b.logs[2] = EpochEnds();
+    b.on_describe = [&](const PartitionId& id) {
+      testing::WaitUntil([&] { return id.partition > 0 || !is_slow; }, absl::Minutes(5));
+    };
+  });
+  RequireOk(planes->Start(2));
+  CHECK(planes.ComesTo({0, 1, 0}));
+  is_slow = false;
+  CHECK(planes.ComesTo({0, 2, 0}));
 }
 
 TEST_CASE("A drain outlasts the lease, and its missed deadline is a failover") {

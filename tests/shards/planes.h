@@ -46,6 +46,7 @@ struct Behavior {
   std::function<void(const ShardPtr&)> on_shard = [](const ShardPtr&) {};  // in OnAcquired, before ShardOf has it
   std::function<void(Task)> on_hand_over = [](Task release) { std::move(release)(); };
   std::function<void(const std::string&, Shard::Reply)> on_message = [](const std::string&, Shard::Reply) {};
+  std::function<void(const PartitionId&)> on_describe = [](const PartitionId&) {};
   std::map<int, std::optional<EpochEnds>> logs;  // by node, for all its partitions
 };
 
@@ -121,7 +122,10 @@ class Planes {
       const std::lock_guard lock(all_->mutex_);
       all_->shards_.erase({id_, shard->id().partition});
     }
-    std::optional<EpochEnds> DescribeLog(const PartitionId& /*id*/) override { return behavior().logs[id_]; }
+    std::optional<EpochEnds> DescribeLog(const PartitionId& id) override {
+      behavior().on_describe(id);
+      return behavior().logs[id_];
+    }
     void OnMessage(const ShardPtr& /*shard*/, NodeId /*from*/, const std::string& message,
                    Shard::Reply reply) override {
       behavior().on_message(message, std::move(reply));
