@@ -14,6 +14,7 @@ constexpr absl::Duration kBudgetTick = absl::Milliseconds(250);
 constexpr absl::Duration kTurnPatience = absl::Seconds(3);
 // An application's Checkpoint shows no progress, however large the database is.
 constexpr absl::Duration kCheckpointPatience = absl::Minutes(5);
+constexpr absl::Duration kIdleCheckpointPatience = absl::Seconds(10);
 constexpr absl::Duration kScrubPatience = absl::Hours(1);
 constexpr uint64_t kAppendsAtOnce = 4;  // so that a group with a busy strand holds nobody up
 constexpr uint64_t kReplayPart = 4;     // of the memory
@@ -68,8 +69,21 @@ void HostBudget::Describe(HostDescription* out) const {
 void HostBudget::Tick() {
   work_.PostAt(options_.storage.clock->Now() + kBudgetTick, [this] { Tick(); });
   for (Turns* turns : AllTurns()) turns->Tick(kBudgetTick);
+  PassIdleCheckpoints();
   shortener_.Tick(kBudgetTick);
   disk_.MeasureSoon();
+}
+
+// The first checkpoint runs alone, because nobody knows what it will take of the disk. A call that has taken next to
+// nothing isn't making a large copy. Once a size is known, a hung call keeps its claim to that much.
+void HostBudget::PassIdleCheckpoints() {
+  const quorum::DiskRoom room = disk_.room();
+  const absl::Duration still_for = checkpoints_.still_for();
+  if (still_for <= kBudgetTick) free_before_checkpoint_ = room.free();
+  if (still_for < kIdleCheckpointPatience || room.is_short() || room.free() + room.reserve() < free_before_checkpoint_)
+    return;
+  if (const MutexLock lock(mutex_); largest_copy_[static_cast<size_t>(Work::kCheckpoint)] > 0) return;
+  checkpoints_.GiveUpWaiting(static_cast<uint64_t>(options_.snapshots_max));
 }
 
 void HostBudget::CheckSoon() {

@@ -61,6 +61,7 @@ class HostBudget final : public quorum::HostResources {
   std::array<Turns*, 7> AllTurns();
   [[nodiscard]] uint64_t CopiesAtOnce(quorum::Work work) const;
   void Tick();
+  void PassIdleCheckpoints();
   void CheckSoon();
   void Check();
 
@@ -83,6 +84,7 @@ class HostBudget final : public quorum::HostResources {
   const std::array<Turns*, quorum::kWorkKinds> by_work_ = {
       &records_, &records_, &replays_, &replays_, &snapshots_, &checkpoints_, &downloads_, &appends_, &scrubs_};
 
+  uint64_t free_before_checkpoint_ = 0;  // when the checkpoints last moved; `work_` has it
   std::atomic<bool> is_check_due_{false};
   std::atomic<uint64_t> check_at_{0};  // a value of SharedLog::Sizes::logged
 

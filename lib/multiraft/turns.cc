@@ -82,6 +82,19 @@ void Turns::Progressed() {
   still_for_ = absl::ZeroDuration();
 }
 
+absl::Duration Turns::still_for() const {
+  const MutexLock lock(mutex_);
+  return still_for_;
+}
+
+void Turns::GiveUpWaiting(uint64_t used_max) {
+  {
+    const MutexLock lock(mutex_);
+    if (used_ < used_max) stuck_ = used_;
+  }
+  Offer();
+}
+
 void Turns::Stop() {
   std::deque<quorum::ShareTaker> dropped;
   const MutexLock lock(mutex_);

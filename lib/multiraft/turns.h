@@ -38,6 +38,9 @@ class Turns {
   // Reports that time has passed, or that the work of some turn has moved.
   void Tick(absl::Duration passed);
   void Progressed();
+  [[nodiscard]] absl::Duration still_for() const;
+  // Counts the present turns as stuck without waiting for `patience`, unless `used_max` is in use.
+  void GiveUpWaiting(uint64_t used_max);
   // Drops those that wait, and all later ones.
   void Stop();
   [[nodiscard]] bool is_awaited() const;

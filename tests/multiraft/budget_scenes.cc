@@ -3,6 +3,7 @@
 #include <array>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -289,10 +290,39 @@ void HungCheckpoint(BudgetWorld& world) {
   world.Await("the end of checkpoint_slow", absl::Seconds(5), [&] { return !is_named(); });
 }
 
+// The first checkpoint of each host never ends. The others pass it, unless it is filling the disk.
+void CheckpointsBehindHungOne(BudgetWorld& world) {
+  world.state = StateKind::kDatabase;
+  world.options.balance_leaders = false;
+  world.Begin();
+  TrimAllLogs(world);
+  world.NewDisk(0);
+  for (BudgetHost& host : world.hosts) host.SetDiskSize(64u << 20);
+  world.RunFor(absl::Seconds(5));
+  std::set<int> leaders;
+  for (int group = 0; group < world.groups; ++group) leaders.insert(world.LeaderOf(group));
+  world.holds_checkpoints = true;
+  world.Start(0);
+  world.Await("the first checkpoints", absl::Seconds(5),
+              [&] { return world.held_checkpoints.size() == leaders.size(); });
+  world.holds_checkpoints = false;
+  const auto restored = [&] {
+    return std::ranges::count_if(world.hosts[0].replicas, [](const auto& one) { return one.second.records > 0; });
+  };
+  world.RunFor(absl::Seconds(1));
+  for (const int leader : leaders) world.hosts[leader].SetDiskSize(32u << 20);
+  world.RunFor(absl::Seconds(20));
+  if (restored() > 0) world.Fail("a checkpoint passes one that is taking the disk");
+  for (const int leader : leaders) world.hosts[leader].SetDiskSize(64u << 20);
+  world.Await("checkpoints behind a hung one", absl::Seconds(20),
+              [&] { return restored() >= world.groups - std::ssize(leaders); });
+  for (Done& done : std::exchange(world.held_checkpoints, {})) std::move(done)(absl::AbortedError("given up"));
+}
+
 }  // namespace
 
 std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
-  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 12> kScenes = {{
+  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 13> kScenes = {{
       {"one small disk", OneSmallDisk},
       {"bulk load", BulkLoad},
       {"replay", Replay},
@@ -305,6 +335,7 @@ std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
       {"full follower", FullFollower},
       {"broken target", BrokenTarget},
       {"hung checkpoint", HungCheckpoint},
+      {"checkpoints behind a hung one", CheckpointsBehindHungOne},
   }};
   const auto& [name, scene] = kScenes[seed % kScenes.size()];
   world.in_sessions = seed / kScenes.size() % 2 == 1;
