@@ -23,6 +23,8 @@ Vitals Checkup::Beat(int64_t upkeep_beats) {
   vitals.is_overloaded = window.TakeOverload();
   window.SetPaused(pause_.Beat(vitals, peers));
   window.SetSharedLag(pause_.shared_lag());
+  vitals.lacks_disk = parts_.ports->budget->LacksDisk();
+  parts_.ports->budget->NotePeers(peers);
   congestion_.Beat(vitals, peers);
   if (congestion_.wants_no_leaders()) vitals.condition = std::max(vitals.condition, Condition::kRecovering);
   oldest_work_ms_ = absl::ToInt64Milliseconds(vitals.oldest_work);

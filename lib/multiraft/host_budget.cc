@@ -1,9 +1,12 @@
 #include "multiraft/host_budget.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/thread_pool.h"
+#include "quorate/status.h"
 
 namespace quorate::multiraft {
 namespace {
@@ -112,6 +115,38 @@ bool HostBudget::MayLog() {
 absl::Status HostBudget::AdmitToDisk(size_t bytes, bool frees_space) {
   const int64_t waiting = frees_space ? 0 : std::max<int64_t>(parts_.memory->used(), 0);
   return disk_.Admit(bytes + static_cast<uint64_t>(waiting) / 2, frees_space);
+}
+
+// A host with more room only pauses until its next measurement.
+bool HostBudget::LacksDisk() {
+  const quorum::DiskRoom room = disk_.room();
+  return room.free() < room.reserve() / 2 && !disk_.TakesRecords();
+}
+
+void HostBudget::NotePeers(const std::vector<Witness>& peers) {
+  const MutexLock lock(mutex_);
+  diskless_peers_.clear();
+  for (const Witness& peer : peers) {
+    if (peer.vitals.lacks_disk) diskless_peers_.push_back(peer.host);
+  }
+  has_diskless_peers_ = !diskless_peers_.empty();
+}
+
+// A record that can't commit would also keep the voter changes behind it from committing, and those free the disks.
+absl::Status HostBudget::AdmitToVoters(absl::Span<const Voter> voters) {
+  if (!has_diskless_peers_.load(std::memory_order_relaxed)) return absl::OkStatus();
+  const MutexLock lock(mutex_);
+  std::string hosts;
+  size_t with_room = voters.size();
+  for (const NodeId host : diskless_peers_) {
+    if (std::ranges::none_of(voters, [host](const Voter& voter) { return voter.key.id == host; })) continue;
+    --with_room;
+    absl::StrAppend(&hosts, " ", host.value());
+  }
+  if (2 * with_room > voters.size()) return absl::OkStatus();
+  return MakeError(
+      Reason::kDiskFull, Outcome::kNotApplied,
+      absl::StrCat("no majority has room for the proposal. Free space, or move replicas, on the hosts", hosts));
 }
 
 absl::Status HostBudget::TakeDisk(uint64_t bytes) {

@@ -10,6 +10,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <vector>
 
 #include "base/mutex.h"
 #include "multiraft/host_disk.h"
@@ -17,6 +18,7 @@
 #include "multiraft/lane.h"
 #include "multiraft/log_cleaner.h"
 #include "multiraft/log_shortener.h"
+#include "multiraft/sickness.h"
 #include "multiraft/turns.h"
 #include "quorum/host_resources.h"
 #include "quorum/shared_window.h"
@@ -44,11 +46,14 @@ class HostBudget final : public quorum::HostResources {
 
   void Await(quorum::Work work, quorum::ShareTaker take);
   [[nodiscard]] bool is_full() const { return disk_.is_full(); }
+  [[nodiscard]] bool LacksDisk();  // Vitals::lacks_disk
+  void NotePeers(const std::vector<Witness>& peers);
   void Describe(HostDescription* out) const;
 
   // ---- HostResources ----
   bool MayLog() override;
   absl::Status AdmitToDisk(size_t bytes, bool frees_space) override;
+  absl::Status AdmitToVoters(absl::Span<const Voter> voters) override;
   absl::Status TakeDisk(uint64_t bytes) override;
   void NoteCopy(quorum::Work work, uint64_t bytes) override;
   [[nodiscard]] bool IsAwaited(quorum::Work work) override { return TurnsOf(work).is_awaited(); }
@@ -87,9 +92,11 @@ class HostBudget final : public quorum::HostResources {
   uint64_t free_before_checkpoint_ = 0;  // when the checkpoints last moved; `work_` has it
   std::atomic<bool> is_check_due_{false};
   std::atomic<uint64_t> check_at_{0};  // a value of SharedLog::Sizes::logged
+  std::atomic<bool> has_diskless_peers_{false};
 
   mutable Mutex mutex_;
   std::array<uint64_t, quorum::kWorkKinds> largest_copy_ QUORATE_GUARDED_BY(mutex_) = {};
+  std::vector<NodeId> diskless_peers_ QUORATE_GUARDED_BY(mutex_);
   raft::SendBudget throttle_ QUORATE_GUARDED_BY(mutex_);
 };
 

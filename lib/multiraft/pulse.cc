@@ -33,6 +33,7 @@ Message WrapPulse(const TransportIdentity& from, NodeId to, IncarnationId proces
   AppendAge(absl::ZeroDuration(), &bytes);  // only release 0.5 uses this field
   AppendAge(pulse.vitals.backlog, &bytes);
   AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.is_overloaded), &bytes);
+  AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.lacks_disk), &bytes);
   ProbeResponse probe;
   probe.repair = Bytes::FromString(std::move(bytes));
   return {.cluster_id = from.cluster_id,
@@ -64,6 +65,7 @@ std::optional<Pulse> PulseIn(const Message& message) {
   in.Take<uint32_t>();
   pulse.vitals.backlog = absl::Milliseconds(in.Take<uint32_t>());
   pulse.vitals.is_overloaded = in.Take<uint8_t>() != 0;
+  pulse.vitals.lacks_disk = in.Take<uint8_t>() != 0;
   return pulse;
 }
 

@@ -280,7 +280,11 @@ absl::StatusOr<Offset> Calls::ProposeOnStrand(std::vector<std::string> records, 
 }
 
 absl::Status Calls::CheckRoom(uint64_t bytes, bool frees_space) const {
-  if (context_.tenancy != nullptr) return context_.tenancy->resources().AdmitToDisk(bytes, frees_space);
+  if (context_.tenancy != nullptr) {
+    HostResources& host = context_.tenancy->resources();
+    absl::Status own = host.AdmitToDisk(bytes, frees_space);
+    return own.ok() ? host.AdmitToVoters(context_.core->voters()) : own;
+  }
   return context_.disk_room.Admit(log_.logged_bytes() + proposals_.queued_bytes() + bytes, frees_space);
 }
 

@@ -12,6 +12,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "absl/types/span.h"
 #include "quorate/raft/core.h"
 
 namespace quorate::quorum {
@@ -49,6 +50,8 @@ class HostResources {
   virtual bool MayLog() = 0;
   // As DiskRoom::Admit, for the host's disk.
   virtual absl::Status AdmitToDisk(size_t bytes, bool frees_space) = 0;
+  // Fails with kDiskFull if so many of these voters' hosts take no records that nothing can commit.
+  virtual absl::Status AdmitToVoters(absl::Span<const Voter> voters) = 0;
   // Counts the next bytes of a snapshot's file, or fails with kDiskFull. It also shows that snapshots make progress.
   virtual absl::Status TakeDisk(uint64_t bytes) = 0;
   // Reports the size of a snapshot or checkpoint, from which the host judges how many fit on its disk. That

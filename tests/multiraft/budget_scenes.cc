@@ -240,6 +240,24 @@ void FullFollower(BudgetWorld& world) {
   full.SetDiskSize(1u << 30);
 }
 
+// Another program takes the disks of two hosts. The third has room, and leads.
+void MostDisksExhausted(BudgetWorld& world) {
+  world.Begin();
+  world.WriteToAll(1, 10);
+  for (const int host : {0, 1}) world.hosts[host].SetDiskSize(world.hosts[host].files->TotalBytes() + (300u << 10));
+  world.Await("the hand-overs", absl::Seconds(10), [&] { return world.hosts[2].host->leaders() == world.groups; });
+  world.RunFor(absl::Seconds(1));
+  std::optional<absl::Status> result;
+  const Proposal proposal{.records = {"x"}, .frees_space = world.in_sessions};
+  if (!world.failure.empty()) return;
+  world.hosts[2].replicas[0].node->Propose(proposal,
+                                           [&](const absl::StatusOr<Proposed>& done) { result = done.status(); });
+  world.Await("the proposal's result", absl::Seconds(60), [&] { return result.has_value(); });
+  if (result.has_value() && ReasonOf(*result) != Reason::kDiskFull)
+    world.Fail("a proposal ends with " + result->ToString());
+  for (const int host : {0, 1}) world.hosts[host].SetDiskSize(1u << 30);
+}
+
 // The target stores the group long before its state machine fails.
 void BrokenTarget(BudgetWorld& world) {
   world.state = StateKind::kDatabase;
@@ -322,7 +340,7 @@ void CheckpointsBehindHungOne(BudgetWorld& world) {
 }  // namespace
 
 std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
-  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 13> kScenes = {{
+  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 14> kScenes = {{
       {"one small disk", OneSmallDisk},
       {"bulk load", BulkLoad},
       {"replay", Replay},
@@ -336,6 +354,7 @@ std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
       {"broken target", BrokenTarget},
       {"hung checkpoint", HungCheckpoint},
       {"checkpoints behind a hung one", CheckpointsBehindHungOne},
+      {"most disks exhausted", MostDisksExhausted},
   }};
   const auto& [name, scene] = kScenes[seed % kScenes.size()];
   world.in_sessions = seed / kScenes.size() % 2 == 1;
