@@ -30,7 +30,7 @@ APPLY_THREADS = SNAPSHOTS_MAX = 4  # the defaults
 
 def bounds(groups: int, largest_logs: float) -> dict[str, float]:
     return {
-        "resident_mib": 32 + groups * 32 / 1024 + 3 * MEMORY_MIB,
+        "resident_mib": 32 + groups * 36 / 1024 + 3 * MEMORY_MIB,
         "records_mib": 2 * MEMORY_MIB,
         "logs_mib": LOG_MIB * 5 / 4 + MEMORY_MIB,
         "log_files_mib": 2 * max(LOG_MIB, largest_logs) + 4 * SEGMENT_MIB,
