@@ -11,7 +11,7 @@ quorate_room(cluster
           cluster_member.cc declared_topics.cc member_adapters.cc member_plan.cc topic_router.cc worker_id_request.cc
           ../auth/access_control.cc ../auth/node_tls.cc ../auth/scram_users.cc
           ../auth/issuer_problems.cc ../auth/listed_users.cc
-          ../raft_topics/replica_desk.cc ../raft_topics/admin/desk_calls.cc
+          ../raft_topics/host_list.cc ../raft_topics/replica_desk.cc ../raft_topics/admin/desk_calls.cc
           ../raft_topics/admin/partition_comparison.cc
           ../raft_topics/admin/partition_recovery.cc ../raft_topics/admin/topic_backup.cc
           instance_port.cc ../raft_topics/known.cc ../raft_topics/plane.cc ../raft_topics/reconciler.cc

@@ -129,6 +129,7 @@ class RunningMember final : public ClusterMember {
                                                             plan.make_layer == nullptr ? nullptr : plan.make_layer());
     if (!opened.ok()) return opened.status();
     node_ = *std::move(opened);
+    if (host_list_ != nullptr) node_->AddPublisher(host_list_);
     if (absl::Status started = node_->Start(); !started.ok()) return started;
     for (const Endpoint& endpoint : node_->advertised_endpoints()) {
       if (endpoint.listener == listener) address_ = endpoint;
@@ -234,12 +235,16 @@ class RunningMember final : public ClusterMember {
           {std::string(metadata::kDefaultReplicasFeature), 0, plan.node.default_replication_factor});
     }
     DeclareTopics(plan.topics, plan.configure_host, parts.get());
+    if (!plan.is_worker && parts->raft == nullptr)
+      host_list_ =
+          std::make_shared<raft_topics::HostList>(plan.dependencies.files, plan.node.metadata_dir(), id_, listener);
     keys_ = KeyService::Attach({.self = id_,
                                 .cluster = plan.cluster,
                                 .controllers = plan.Controllers(),
                                 .clock = clock_,
                                 .executors = plan.dependencies.executors,
-                                .member = parts.get()});
+                                .member = parts.get(),
+                                .host_list = host_list_});
     router_ = std::make_shared<TopicRouter>(plan.topics, [owner = parts.get()] { return owner->image(); });
     parts->plane = router_;
     parts->topic_problems = [topics = topics_, has_kafka, id = id_, listener](const MetadataImage& image) {
@@ -264,6 +269,7 @@ class RunningMember final : public ClusterMember {
   const std::shared_ptr<DeclaredTopics> topics_;
   std::shared_ptr<TopicRouter> router_;
   std::shared_ptr<MemberParts> parts_;
+  std::shared_ptr<raft_topics::HostList> host_list_;  // as in KeyService::Parts
   std::shared_ptr<KeyService> keys_;
   std::vector<std::string> topic_names_;
   std::atomic<bool> has_overrun_ = false;  // the deadline of a Shutdown with state machines

@@ -1,6 +1,7 @@
 #include "node/key_service.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -161,6 +162,10 @@ absl::StatusOr<service::KeyRouter*> KeyService::Router() {
   }
   parts.serve_here = [this](KeyRequest request, RpcReply reply) {
     OnRequest(std::move(request), nullptr, std::move(reply));
+  };
+  parts.known_hosts = [this] {
+    if (parts_.member->raft != nullptr) return parts_.member->raft->Hosts();
+    return parts_.host_list == nullptr ? std::map<NodeId, Endpoint>() : parts_.host_list->Hosts();
   };
   absl::StatusOr<std::unique_ptr<service::KeyRouter>> made = service::KeyRouter::Create(std::move(parts));
   if (!made.ok()) return made.status();

@@ -17,6 +17,7 @@
 #include "base/mutex.h"
 #include "monitor/member_parts.h"
 #include "quorate/cluster_member.h"
+#include "raft_topics/host_list.h"
 #include "raft_topics/plane.h"
 #include "service/gate.h"
 #include "service/key_router.h"
@@ -33,6 +34,7 @@ class KeyService : public std::enable_shared_from_this<KeyService> {
     Clock* clock = nullptr;
     ExecutorFactory* executors = nullptr;
     MemberParts* member = nullptr;
+    std::shared_ptr<const raft_topics::HostList> host_list = {};  // null for a worker, and beside a plane
   };
 
   // Makes a service that starts and stops with the member's node.

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "base/little_endian.h"
+#include "metadata/hosting.h"
 #include "multiraft/log_entries.h"
 #include "storage/layout.h"
 
@@ -27,6 +28,18 @@ const KnownTopic* Known::TopicOf(const ClusterId& group) const {
     if (PartitionOf(group, topic.id, topic.partitions).has_value()) return &topic;
   }
   return nullptr;
+}
+
+std::map<NodeId, Endpoint> HostsIn(const MetadataImage& image, NodeId self, const std::string& listener) {
+  std::map<NodeId, Endpoint> hosts;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    if (broker.id == self || !metadata::CanHost(broker, TopicKind::kRaft)) return true;
+    for (const BrokerEndpoint& endpoint : broker.endpoints) {
+      if (endpoint.address.listener == listener) hosts[broker.id] = endpoint.address;
+    }
+    return true;
+  });
+  return hosts;
 }
 
 absl::StatusOr<Known> ReadKnown(FileSystem* files, const std::string& directory) {

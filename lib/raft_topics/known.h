@@ -25,6 +25,9 @@ struct Known {
   friend bool operator==(const Known&, const Known&) = default;
 };
 
+// The registered hosts other than `self`, each at its listener with that name.
+std::map<NodeId, Endpoint> HostsIn(const MetadataImage& image, NodeId self, const std::string& listener);
+
 // A missing file gives an empty value.
 absl::StatusOr<Known> ReadKnown(FileSystem* files, const std::string& directory);
 absl::Status WriteKnown(FileSystem* files, const std::string& directory, const Known& known);

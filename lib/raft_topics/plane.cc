@@ -10,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/send_scope.h"
-#include "metadata/hosting.h"
 #include "metadata/raft_founders.h"
 #include "multiraft/host_threads.h"
 #include "multiraft/queued_log_sink.h"
@@ -387,13 +386,7 @@ bool HostedPlane::Learn() {
     if (std::ranges::count(next.topics, topic.id, &KnownTopic::id) == 0 && replicas_.Stores(topic))
       next.topics.push_back(std::move(topic));
   }
-  image.ForEachBroker([&](const BrokerInfo& broker) {
-    if (broker.id == context_.self || !metadata::CanHost(broker, TopicKind::kRaft)) return true;
-    for (const BrokerEndpoint& endpoint : broker.endpoints) {
-      if (endpoint.address.listener == host_->links().own_address().listener) next.hosts[broker.id] = endpoint.address;
-    }
-    return true;
-  });
+  next.hosts = HostsIn(image, context_.self, host_->links().own_address().listener);
   std::erase_if(context_.first_lives, [&](const PartitionId& id) { return !image.FindTopic(id.topic).has_value(); });
   const bool has_news = next.topics != context_.known.topics;
   Adopt(std::move(next));

@@ -731,6 +731,8 @@ void KeyRouterImpl::LookUp(Topic* topic) {
   for (const Endpoint& server : parts_.servers) servers.push_back({.endpoint = server});
   if (topic->routes.has_value()) {
     for (const auto& [id, endpoint] : topic->routes->hosts) servers.push_back({.id = id, .endpoint = endpoint});
+  } else if (parts_.known_hosts != nullptr) {
+    for (const auto& [id, endpoint] : parts_.known_hosts()) servers.push_back({.id = id, .endpoint = endpoint});
   }
   Ask(servers[topic->lookups++ % servers.size()], {.topic = topic->name}, kLookupTimeout,
       [this, name = topic->name](const Response& response) {

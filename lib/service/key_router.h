@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -47,6 +48,7 @@ struct KeyRouterParts {
   NodeId self = kNoNode;
   std::string listener = {};  // of the other instances; `rpc` chooses its security by it
   std::function<void(KeyRequest, RpcReply)> serve_here = {};
+  std::function<std::map<NodeId, Endpoint>()> known_hosts = {};  // also asked for a topic's first routes
 };
 
 class KeyRouter {

@@ -140,6 +140,22 @@ TEST_CASE_METHOD(Counters, "Calls by key apply once through a crash, and need no
   }));
 }
 
+TEST_CASE_METHOD(Counters, "An instance that restarts without controllers finds a topic that it doesn't declare",
+                 "[keyed_calls]") {
+  const bool has_own_topic = GENERATE(false, true);
+  const auto outsider = [&] {
+    ClusterMemberOptions options = Options(3, has_own_topic ? int16_t{1} : int16_t{0});
+    if (has_own_topic) options.topics[0].name = "other";
+    return options;
+  };
+  Open(Options(1));
+  RequireOk(Open(Options(2, 1)).WaitUntilReady(kPatience));
+  RequireOk(Open(outsider()).WaitUntilReady(kPatience));
+  CHECK(Shown(members[3]->Write("counts", "a", "a", {kPatience})) == "1");
+  members[1].reset();
+  CHECK(Shown(Open(outsider()).Write("counts", "a", "a", {absl::Seconds(20)})) == "2");
+}
+
 TEST_CASE_METHOD(Counters, "A worker without topics calls by key", "[keyed_calls]") {
   Open(Options(1, 1));
   const auto worker = ClusterMember::Open({.cluster_name = "counters", .members = Options(1).members});
