@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "base/invariant.h"
 #include "multiraft/group_snapshots.h"
 #include "multiraft/group_stores.h"
@@ -22,6 +23,7 @@ namespace {
 using Origin = Definition::Origin;
 
 constexpr size_t kSnapshotDescriptors = 32;
+constexpr absl::string_view kRestoreSuffix = ".restore";
 
 template <typename... Parts>
 absl::Status RefuseGroup(Reason reason, const ClusterId& group, const Parts&... parts) {
@@ -306,7 +308,7 @@ void GroupCatalog::Recover(const ClusterId& group, bool accept_loss, Done done, 
 // ---- Restores ----
 
 std::string GroupCatalog::RestoreOf(const ClusterId& group) const {
-  return storage::JoinPath(folder_, absl::StrCat(group.ToString(), ".restore"));
+  return storage::JoinPath(folder_, absl::StrCat(group.ToString(), kRestoreSuffix));
 }
 
 absl::Status GroupCatalog::KeepRestore(const ClusterId& group, const std::string& backup) {
@@ -330,6 +332,20 @@ absl::Status GroupCatalog::PlaceRestore(const ClusterId& group, const Stores& st
   if (status.ok()) status = files->Rename(backup, storage::JoinPath(stores.folder, quorum::kRestoreFolder));
   if (status.ok()) status = files->SyncDirectory(stores.folder);
   return status.ok() ? files->SyncDirectory(folder_) : status;
+}
+
+std::vector<ClusterId> GroupCatalog::ListRestores() const {
+  std::vector<ClusterId> groups;
+  const std::vector<std::string> names = parts_.storage.files->List(folder_).value_or(std::vector<std::string>());
+  for (absl::string_view name : names) {
+    if (!absl::ConsumeSuffix(&name, kRestoreSuffix)) continue;
+    if (const absl::StatusOr<ClusterId> group = ClusterId::Parse(name); group.ok()) groups.push_back(*group);
+  }
+  return groups;
+}
+
+absl::Status GroupCatalog::DropRestore(const ClusterId& group) {
+  return quorum::RemoveTree(parts_.storage.files, RestoreOf(group));
 }
 
 // ---- The watcher ----

@@ -46,6 +46,7 @@ class GroupCatalog {
     std::unique_ptr<SnapshotStore> snapshots;
   };
   static constexpr absl::string_view kFolder = "groups";
+  static constexpr absl::string_view kCheckpointFolder = "checkpoints";  // in a replica's folder, by default
 
   explicit GroupCatalog(Parts parts);
 
@@ -71,6 +72,8 @@ class GroupCatalog {
   absl::Status KeepRestore(const ClusterId& group, const std::string& backup);
   [[nodiscard]] bool HasRestore(const ClusterId& group) const;
   absl::Status PlaceRestore(const ClusterId& group, const Stores& stores);
+  [[nodiscard]] std::vector<ClusterId> ListRestores() const;
+  absl::Status DropRestore(const ClusterId& group);
 
   [[nodiscard]] std::optional<Definition> Find(const ClusterId& group) const;  // also a tombstone
   [[nodiscard]] LogPosition LogEndOf(const ClusterId& group) const;

@@ -255,7 +255,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> Host::OpenGroup(QuorumOptions option
   if (absl::Status completed = CompleteOptions(stores->definition, &options); !completed.ok()) return completed;
   if (absl::Status placed = catalog_.PlaceRestore(group, *stores); !placed.ok()) return placed;
   if (dependencies.disk_state_machine != nullptr && dependencies.checkpoint_directory.empty()) {
-    dependencies.checkpoint_directory = storage::JoinPath(stores->folder, "checkpoints");
+    dependencies.checkpoint_directory = storage::JoinPath(stores->folder, GroupCatalog::kCheckpointFolder);
   }
   const auto port = std::make_shared<GroupPort>(&ports_, group, stores->definition.generation, assurances);
   QuorumDependencies parts{.log = std::move(stores->log),

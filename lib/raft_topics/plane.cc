@@ -45,6 +45,9 @@ class HostedPlane final : public Plane {
   [[nodiscard]] ReplicaPtr Find(const PartitionId& id) const override { return replicas_.Find(id); }
   [[nodiscard]] std::vector<ReplicaPtr> Replicas() const override { return replicas_.All(); }
   [[nodiscard]] std::vector<HealthProblem> Problems() const override { return replicas_.Problems(); }
+  [[nodiscard]] std::string LastingFailureOf(const PartitionId& id) const override {
+    return replicas_.LastingFailureOf(id);
+  }
   [[nodiscard]] std::string path() const override { return context_.path; }
   [[nodiscard]] DirectoryId disk() const override { return disk_; }
 
@@ -59,6 +62,11 @@ class HostedPlane final : public Plane {
     const MutexLock lock(mutex_);
     const KnownTopic* const topic = shown_.TopicOf(group);
     return topic == nullptr ? std::nullopt : PartitionOf(group, topic->id, topic->partitions);
+  }
+  [[nodiscard]] bool ServesTopicOf(const ClusterId& group) const override {
+    const MutexLock lock(mutex_);
+    const KnownTopic* const topic = shown_.TopicOf(group);
+    return topic != nullptr && topic->serves();
   }
   [[nodiscard]] std::map<NodeId, Endpoint> Hosts() const override {
     const MutexLock lock(mutex_);

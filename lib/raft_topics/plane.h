@@ -85,11 +85,14 @@ class Plane {
   // The topic that had this declared name when the metadata were last current.
   [[nodiscard]] virtual std::optional<KnownTopic> FindTopic(absl::string_view name) const = 0;
   [[nodiscard]] virtual std::optional<PartitionId> FindPartition(const ClusterId& group) const = 0;
+  [[nodiscard]] virtual bool ServesTopicOf(const ClusterId& group) const = 0;
   [[nodiscard]] virtual std::map<NodeId, Endpoint> Hosts() const = 0;       // the others, as last registered
   [[nodiscard]] virtual std::shared_ptr<multiraft::Host> host() const = 0;  // null before Open and after Stop
   [[nodiscard]] virtual std::string path() const = 0;                       // the host's directory
   // Replicas that have failed, and strays. The host's survey has the rest.
   [[nodiscard]] virtual std::vector<HealthProblem> Problems() const = 0;
+  // Why the replica has failed several times in a row. Empty if it hasn't, or runs again.
+  [[nodiscard]] virtual std::string LastingFailureOf(const PartitionId& id) const = 0;
   // Closes the replica, makes it its group's only voter (QuorumHost::RecoverGroup), and opens it again.
   // With `accept_loss`, an empty or missing replica begins the partition anew.
   // Refused while the metadata name another leader, which a concurrent recovery is too.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "multiraft/host.h"
@@ -9,6 +10,7 @@
 #include "quorum/backup_files.h"
 #include "quorum/checkpoint_stream.h"
 #include "quorum/side_link.h"
+#include "raft_topics/replica_failure.h"
 #include "storage/layout.h"
 #include "wire/errors.h"
 
@@ -19,6 +21,8 @@ namespace {
 constexpr size_t kTransfersMax = 8;
 constexpr absl::Duration kTransferIdleMax = absl::Minutes(1);
 constexpr absl::Duration kReplicaBackupMax = absl::Hours(1);
+constexpr absl::Duration kCheckpointIdleMax = absl::Minutes(5);
+constexpr absl::Duration kRestoreSweep = absl::Seconds(1);
 
 absl::Status RefuseOperator(absl::string_view why) { return MakeKafkaError(wire::kInvalidRequest, why); }
 
@@ -26,6 +30,18 @@ bool HasHungStateMachine(Replica& replica) {
   const std::optional<QuorumDescription> own = replica.Describe();
   return own.has_value() &&
          (own->apply_stalled || std::ranges::count(own->problems, "apply_hangs", &HealthProblem::kind) > 0);
+}
+
+// What can't be read counts as empty.
+uint64_t BytesInTree(FileSystem* files, const std::string& path) {
+  if (!files->IsDirectory(path).value_or(false)) {
+    const absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kRead);
+    return file.ok() ? (*file)->Size().value_or(0) : 0;
+  }
+  uint64_t bytes = 0;
+  const std::vector<std::string> names = files->List(path).value_or(std::vector<std::string>());
+  for (const std::string& name : names) bytes += BytesInTree(files, storage::JoinPath(path, name));
+  return bytes;
 }
 
 std::string EncodeComparison(const ReplicaComparison& comparison) {
@@ -47,7 +63,10 @@ ReplicaDesk::ReplicaDesk(Plane* plane, const Node* node, const NodeDependencies&
       files_(dependencies.files),
       folder_(storage::JoinPath(plane_->path(), "transfers")),
       lane_(std::make_shared<multiraft::Lane>(dependencies.executors, "quorate-desk")) {
-  lane_->Post([this] { quorum::RemoveTree(files_, folder_).IgnoreError(); });
+  lane_->Post([this] {
+    quorum::RemoveTree(files_, folder_).IgnoreError();
+    SweepRestores();
+  });
 }
 
 void ReplicaDesk::Serve(Request request, Respond respond) {
@@ -92,7 +111,8 @@ ReplicaDesk::Response ReplicaDesk::List(multiraft::Host& host, const TopicInfo& 
     listed.last_epoch = end.epoch.value();
     listed.log_end = end.end.value();
     listed.marked = plane_->IsMarked(*id);
-    listed.problem = "it isn't open";
+    const std::string failure = plane_->LastingFailureOf(*id);
+    listed.problem = failure.empty() ? "it isn't open" : absl::StrCat(kKeepsFailing, failure);
     const ReplicaPtr replica = plane_->Find(*id);
     const std::optional<QuorumDescription> own = replica == nullptr ? std::nullopt : replica->Describe();
     if (!own.has_value()) continue;
@@ -146,8 +166,12 @@ absl::StatusOr<ReplicaDesk::Response> ReplicaDesk::Download(const PartitionId& i
     };
     if (replica == nullptr || !replica->Use(take)) return RefuseOperator("this instance has no open replica");
     (*transfer)->awaits_barrier = true;
+    (*transfer)->grown_at = clock_->Now();
     prepared.reset();
   }
+  if (!prepared.has_value() && replica != nullptr && HasHungCheckpoint(request.transfer, **transfer, *replica))
+    return RefuseOperator(
+        absl::StrCat("its checkpoint or snapshot has written nothing for ", absl::FormatDuration(kCheckpointIdleMax)));
   Response response;
   if (!prepared.has_value()) return response;
   if (!prepared->ok()) return RefuseOperator(prepared->message());
@@ -157,6 +181,16 @@ absl::StatusOr<ReplicaDesk::Response> ReplicaDesk::Download(const PartitionId& i
   response.manifest = part->manifest.value_or("");
   response.complete = part->manifest.has_value();
   return response;
+}
+
+// A large copy takes long too, but its files grow. The backup's own files begin when the application's call has ended.
+bool ReplicaDesk::HasHungCheckpoint(int64_t number, Transfer& transfer, const Replica& replica) const {
+  if (!files_->List(FolderOf(number)).value_or(std::vector<std::string>()).empty()) return false;
+  const std::string& state = replica.info().directory;
+  const uint64_t bytes = BytesInTree(
+      files_, storage::JoinPath(state.substr(0, state.rfind('/')), multiraft::GroupCatalog::kCheckpointFolder));
+  if (std::exchange(transfer.checkpoint_bytes, bytes) != bytes) transfer.grown_at = clock_->Now();
+  return clock_->Now() - transfer.grown_at >= kCheckpointIdleMax;
 }
 
 absl::StatusOr<ReplicaDesk::Response> ReplicaDesk::Compare(const PartitionId& id, const Request& request) {
@@ -202,8 +236,37 @@ absl::StatusOr<ReplicaDesk::Response> ReplicaDesk::Upload(multiraft::Host& host,
   response.complete = request.manifest.has_value();
   if (status.ok() && response.complete) status = VerifyBackup(folder, files_).status();
   if (status.ok() && response.complete) status = host.catalog().KeepRestore(GroupOf(id), folder);
+  if (response.complete) SweepRestoresSoon();
   if (!status.ok()) return status;
   return response;
+}
+
+// ---- Backups that no founder takes ----
+
+void ReplicaDesk::SweepRestoresSoon() {
+  if (!std::exchange(is_sweep_due_, true)) lane_->PostAt(clock_->Now() + kRestoreSweep, [this] { SweepRestores(); });
+}
+
+// Such a backup is a copy of the operator's, so an absent topic is proof enough. The plane must have given the topic up
+// too, or it could found a group whose backup is going.
+void ReplicaDesk::SweepRestores() {
+  is_sweep_due_ = false;
+  const std::shared_ptr<multiraft::Host> host = plane_->host();
+  const std::vector<ClusterId> groups = host == nullptr ? std::vector<ClusterId>() : host->catalog().ListRestores();
+  if (groups.empty()) return;
+  SweepRestoresSoon();
+  if (!plane_->ForgottenTopics().has_value()) return;  // the metadata aren't current
+  const MetadataImagePtr image = node_->image();
+  for (const ClusterId& group : groups) {
+    bool is_wanted = image->has_unconfirmed_recovery() || plane_->ServesTopicOf(group);
+    const std::optional<multiraft::Definition> replica = host->catalog().Find(group);
+    if (replica.has_value() && replica->origin != multiraft::Definition::Origin::kDeleted) continue;
+    image->ForEachTopic([&](const TopicInfo& topic) {
+      is_wanted = is_wanted || PartitionOf(group, topic.id, topic.partition_count).has_value();
+      return !is_wanted;
+    });
+    if (!is_wanted) host->catalog().DropRestore(group).IgnoreError();
+  }
 }
 
 // ---- Transfers ----

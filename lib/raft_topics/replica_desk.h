@@ -41,6 +41,8 @@ class ReplicaDesk {
         absl::OkStatus();  // nullopt while the replica writes its backup, or compares
     bool awaits_barrier = false;
     std::string comparison = {};
+    uint64_t checkpoint_bytes = 0;
+    Instant grown_at = {};  // when that number last changed
   };
 
   void Dispatch(const Request& request, Respond respond);
@@ -49,6 +51,10 @@ class ReplicaDesk {
   absl::StatusOr<Response> Download(const PartitionId& id, const Request& request);
   absl::StatusOr<Response> Compare(const PartitionId& id, const Request& request);
   absl::StatusOr<Response> Upload(multiraft::Host& host, const PartitionId& id, const Request& request);
+
+  bool HasHungCheckpoint(int64_t number, Transfer& transfer, const Replica& replica) const;
+  void SweepRestoresSoon();
+  void SweepRestores();
 
   [[nodiscard]] std::string FolderOf(int64_t transfer) const;
   absl::StatusOr<Transfer*> FindOrBegin(const Request& request);
@@ -61,6 +67,7 @@ class ReplicaDesk {
   FileSystem* const files_;
   const std::string folder_;
   std::map<int64_t, Transfer> transfers_;
+  bool is_sweep_due_ = false;
   const std::shared_ptr<multiraft::Lane> lane_;  // shared with backups that outlive the desk
 };
 

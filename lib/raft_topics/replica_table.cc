@@ -23,7 +23,7 @@ constexpr absl::Duration kReopenPauseMax = absl::Seconds(30);
 // A record that halts its state machine does so again soon after each opening, and the problem must not flicker.
 constexpr absl::Duration kProbation = absl::Seconds(3);
 constexpr absl::Duration kJobPatience = absl::Minutes(1);
-constexpr int kFailuresOfStray = 3;
+constexpr int kLastingFailures = 3;
 
 std::string NameOf(const ReplicaInfo& info) {
   return info.topic.empty() ? "an unknown topic" : absl::StrCat(info.topic, "-", info.id.partition);
@@ -80,6 +80,12 @@ std::vector<HealthProblem> ReplicaTable::Problems() const {
   return problems_;
 }
 
+std::string ReplicaTable::LastingFailureOf(const PartitionId& id) const {
+  const MutexLock lock(mutex_);
+  const auto found = lasting_failures_.find(id);
+  return found == lasting_failures_.end() ? "" : found->second;
+}
+
 bool ReplicaTable::IsShelved(const ClusterId& group) const {
   const MutexLock lock(mutex_);
   return shelved_.contains(group);
@@ -120,7 +126,7 @@ Fate ReplicaTable::Judge(const ClusterId& group, Slot& slot, const DirectoryId& 
                             .reach = context_.host->catalog().Reach(group),
                             .age = context_.clock->Now() - slot.since,
                             .is_removed = slot.removed == life && !may_be_best,
-                            .has_failed = !slot.is_open && !slot.failure.ok() && slot.failures >= kFailuresOfStray});
+                            .has_failed = !slot.is_open && !slot.failure.ok() && slot.failures >= kLastingFailures});
   slot.is_given_up = slot.is_given_up && fate == Fate::kStray;
   return slot.is_given_up ? Fate::kDelete : fate;
 }
@@ -209,9 +215,12 @@ void ReplicaTable::RenewProblems() {
   };
   const Instant now = context_.clock->Now();
   std::set<ClusterId> shelved;
+  std::map<PartitionId, std::string> lasting_failures;
   if (marks_.problem().has_value()) add(*marks_.problem());
   for (const auto& [group, slot] : slots_) {
     if (slot.fate != Fate::kOpen) shelved.insert(group);
+    if (!slot.failure.ok() && slot.failures >= kLastingFailures)
+      lasting_failures.emplace(slot.info.id, slot.failure.message());
     const auto about = [&info = slot.info](absl::string_view what) {
       return absl::StrCat("the replica of ", NameOf(info), what);
     };
@@ -242,6 +251,7 @@ void ReplicaTable::RenewProblems() {
   }
   const MutexLock lock(mutex_);
   shelved_ = std::move(shelved);
+  lasting_failures_ = std::move(lasting_failures);
   problems_.clear();
   for (const auto& [kind, found] : kinds) {
     const auto& [example, count] = found;

@@ -34,6 +34,7 @@ class ReplicaTable {
   [[nodiscard]] ReplicaPtr Find(const PartitionId& id) const;
   [[nodiscard]] std::vector<ReplicaPtr> All() const;
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
+  [[nodiscard]] std::string LastingFailureOf(const PartitionId& id) const;  // as in Plane
   // Whether the replica is meant to be closed. It lags by half a second.
   [[nodiscard]] bool IsShelved(const ClusterId& group) const;
 
@@ -106,6 +107,7 @@ class ReplicaTable {
   mutable CondVar idle_;
   std::map<PartitionId, ReplicaPtr> open_ QUORATE_GUARDED_BY(mutex_);
   std::vector<HealthProblem> problems_ QUORATE_GUARDED_BY(mutex_);
+  std::map<PartitionId, std::string> lasting_failures_ QUORATE_GUARDED_BY(mutex_);
   std::set<ClusterId> shelved_ QUORATE_GUARDED_BY(mutex_);
   size_t jobs_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool is_closing_ QUORATE_GUARDED_BY(mutex_) = false;

@@ -22,8 +22,10 @@
 #include "quorate/raft_topics_admin.h"
 #include "quorate/system.h"
 #include "quorum/engine.h"
+#include "raft_topics/admin/desk_calls.h"
 #include "raft_topics/group_ids.h"
 #include "raft_topics/plane.h"
+#include "raft_topics/replica_desk.h"
 #include "shards/planes.h"
 #include "storage/layout.h"
 #include "support/process.h"
@@ -37,6 +39,14 @@ using matchers::Contains;
 using shards_test::RequireOk;
 using shards_test::Soon;
 constexpr absl::Duration kWait = absl::Seconds(40);
+
+// The faults of a database's copies.
+struct CopyFaults {
+  std::atomic<bool> fails_install = false;
+  std::atomic<bool> holds_checkpoint = false;  // the next one, which then sets the two below and clears this
+  std::string held_folder;
+  DiskStateMachine::Done held;
+};
 
 // A database that counts its records, and is lost with its object unless it has a folder.
 struct Counter final : DiskStateMachine {
@@ -65,9 +75,16 @@ struct Counter final : DiskStateMachine {
                           : storage::ReplaceFile(PosixFileSystem(), folder, "db", absl::StrCat(count, " ", note));
   }
   void Checkpoint(const std::string& directory, Done done) override {
+    if (faults != nullptr && faults->holds_checkpoint) {
+      faults->held_folder = directory;
+      faults->held = std::move(done);
+      faults->holds_checkpoint = false;
+      return;
+    }
     std::move(done)(storage::WriteFile(PosixFileSystem(), directory + "/db", absl::StrCat(count, " ", note)));
   }
   absl::Status Install(const std::string& directory) override {
+    if (faults != nullptr && faults->fails_install) return absl::DataLossError("an unknown format");
     const std::string text = storage::ReadFile(PosixFileSystem(), directory + "/db", 1u << 20).value();
     count = std::stoi(text);
     note = text.substr(text.find(' ') + 1);
@@ -77,6 +94,7 @@ struct Counter final : DiskStateMachine {
   std::string note;
   std::string folder;
   std::atomic<bool>* hangs = nullptr;
+  CopyFaults* faults = nullptr;
 };
 
 // The first instances are the controllers, and declare no topic.
@@ -96,6 +114,7 @@ struct Site {
       auto counter = std::make_unique<Counter>();
       if (keeps_databases) counter->folder = replica.directory;
       counter->hangs = &hangs;
+      counter->faults = &faults;
       if (id == fails_at) counter.reset();
       return counter;
     };
@@ -167,6 +186,7 @@ struct Site {
   int16_t level = kQuorateVersionMax;
   std::atomic<int> fails_at = 0;  // this instance opens no replica
   mutable std::atomic<bool> hangs = false;
+  mutable CopyFaults faults;
   std::map<int, std::unique_ptr<ClusterMember>> running;
 };
 
@@ -532,6 +552,77 @@ TEST_CASE("A backup saves the partitions beside one that has just begun to hang"
   // This is less than the timeout of a backup's barrier.
   CHECK(testing::WaitUntil([&] { return fs::exists(site.root / "backup/1"); }, absl::Seconds(25)));
   CHECK_THAT(backup.get().status().ToString(), Contains("lacks partition 0"));
+}
+
+TEST_CASE("A backup gives a checkpoint up once it has stopped growing", "[shard_recovery]") {
+  struct HurriedClock final : Clock {
+    Instant Now() override { return SystemClock()->Now() + absl::Minutes(minutes.load()); }
+    absl::Time WallNow() override { return SystemClock()->WallNow(); }
+    std::atomic<int> minutes = 0;
+  } clock;
+  Site site;
+  site.Join({1, 2});
+  CHECK(site.Count(2) == "1");
+  NodeDependencies dependencies;
+  dependencies.clock = &clock;
+  dependencies.files = PosixFileSystem();
+  dependencies.executors = ThreadExecutorFactory();
+  raft_topics::ReplicaDesk desk(node::RaftPlaneOf(*site.running.at(2)), &site.node(2), dependencies);
+  const auto request = raft_topics::DeskRequest(wire::kDownloadBackup, site.topic().value(), 0);
+  const auto poll = [&] {
+    return Await<absl::StatusOr<wire::RaftReplicasResponse>>([&](auto done) { desk.Serve(request, std::move(done)); })
+        .status();
+  };
+  site.faults.holds_checkpoint = true;
+  RequireOk(poll());
+  REQUIRE(Soon([&] { return !site.faults.holds_checkpoint; }));
+  const absl::Cleanup release = [&] { site.faults.held = nullptr; };
+  for (int round = 0; round < 3; ++round) {
+    std::ofstream(site.faults.held_folder + "/db", std::ios::app) << "more";
+    clock.minutes += 4;
+    RequireOk(poll());
+  }
+  clock.minutes += 5;
+  CHECK_THAT(poll().ToString(), Contains("has written nothing"));
+  CHECK_THAT(BackUpTopic(*site.Admin(), "t", site.root / "backup").status().ToString(), Contains("still writing"));
+}
+
+TEST_CASE("A restore fails soon if the state machine can't load its backup", "[shard_recovery]") {
+  Site site;
+  site.Join({1, 2});
+  CHECK(site.Count(2) == "1");
+  site.AwaitInSync(1);
+  const std::string backup = site.root / "backup";
+  RequireOk(BackUpTopic(*site.Admin(), "t", backup).status());
+  site.DeleteTopic();
+  site.faults.fails_install = true;
+  CHECK_THAT(RestoreTopic(*site.Admin(), "t", backup, {.timeout = kWait}).status().ToString(),
+             Contains("an unknown format"));
+  site.faults.fails_install = false;
+  CHECK(site.Count(2) == "2");
+}
+
+TEST_CASE("A backup that no founder has taken goes with its topic", "[shard_recovery]") {
+  Site site;
+  site.partitions = 2;
+  site.Join({1, 2, 3});
+  const auto holds_one = [&](int id) { return site.node(1).image()->ReplicaCount(NodeId(id)) == 1; };
+  REQUIRE(Soon([&] { return holds_one(2) && holds_one(3); }));
+  const int32_t elsewhere = site.node(1).image()->FindPartition(site.topic(), 0)->HasReplica(NodeId(3)) ? 1 : 0;
+  site.Stop(3);
+  const auto leave = [&](const TopicId& topic) {
+    const std::string group = raft_topics::GroupOf({topic, elsewhere}).ToString();
+    std::string folder = absl::StrCat(site.Files(3).path, "/quorate-raft/groups/", group, ".restore");
+    fs::create_directories(folder + "/state");
+    return folder;
+  };
+  const std::string of_topic = leave(site.topic());
+  const std::string of_deleted_topic = leave(TopicId(Uuid(7, 7)));
+  site.Join({3});
+  CHECK(Soon([&] { return !fs::exists(of_deleted_topic); }));
+  CHECK(fs::exists(of_topic));
+  site.DeleteTopic();
+  CHECK(Soon([&] { return !fs::exists(of_topic); }));
 }
 
 TEST_CASE("A worker that doesn't answer fails no description of partitions", "[shard_recovery]") {

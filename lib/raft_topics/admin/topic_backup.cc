@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "base/crc32c.h"
 #include "client/errors.h"
@@ -18,6 +19,7 @@
 #include "quorum/backup_files.h"
 #include "quorum/checkpoint_stream.h"
 #include "raft_topics/admin/desk_calls.h"
+#include "raft_topics/replica_failure.h"
 #include "storage/directory_hold.h"
 #include "storage/layout.h"
 
@@ -31,6 +33,7 @@ constexpr absl::Duration kBackupPollMax = absl::Milliseconds(250);
 // These cover an election or a move during the backup.
 constexpr int kDownloadAttempts = 6;
 constexpr absl::Duration kDownloadBackoff = absl::Seconds(1);
+constexpr absl::Duration kFailureCheckPeriod = absl::Seconds(3);
 
 struct BackupIndex {
   TopicBackupInfo info;
@@ -244,9 +247,31 @@ absl::Status BeginEmpty(AdminClient& admin, const TopicDescription& created, con
   return absl::OkStatus();
 }
 
+// Fails if a partition has no majority without the replicas that keep failing. A silent instance may still be loading.
+absl::Status CheckFailedReplicas(AdminClient& admin, const TopicDescription& waiting) {
+  std::map<int32_t, size_t> spare;  // how many more of a partition's replicas may fail
+  std::set<NodeId> instances;
+  for (const PartitionDescription& partition : waiting.partitions) {
+    spare[partition.partition] = (partition.replicas.size() - 1) / 2;
+    instances.insert(partition.replicas.begin(), partition.replicas.end());
+  }
+  for (const NodeId instance : instances) {
+    const auto listed = CallDesk(admin, instance, DeskRequest(wire::kListReplicas, waiting.topic_id, 0));
+    if (!listed.ok()) continue;
+    for (const wire::RaftReplicasResponse::Replica& replica : listed->replicas) {
+      absl::string_view cause = replica.problem;
+      const auto left = spare.find(replica.partition);
+      if (left == spare.end() || !absl::ConsumePrefix(&cause, kKeepsFailing) || left->second-- > 0) continue;
+      return TopicBackupError(Reason::kHalted, "partition ", replica.partition, " can't load its backup on instance ",
+                              instance.value(), ": ", cause);
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status AwaitRestored(AdminClient& admin, const TopicDescription& created, absl::Duration timeout) {
   size_t fewest = SIZE_MAX;
-  for (Instant progressed_at;; absl::SleepFor(kBackupPollMax)) {
+  for (Instant progressed_at, checked_at;; absl::SleepFor(kBackupPollMax)) {
     absl::StatusOr<TopicDescription> topic = DescribeRaftTopic(admin, created.name);
     if (!topic.ok()) return topic.status();
     if (topic->topic_id != created.topic_id)
@@ -257,10 +282,13 @@ absl::Status AwaitRestored(AdminClient& admin, const TopicDescription& created, 
     if (waiting.empty()) return absl::OkStatus();
     if (waiting.size() < fewest) {
       fewest = waiting.size();
-      progressed_at = SystemClock()->Now();
+      checked_at = progressed_at = SystemClock()->Now();
     } else if (SystemClock()->Now() - progressed_at > timeout) {
       return TopicBackupError(Reason::kDeadlineExceeded, "partition ", waiting.front().partition,
                               " hasn't loaded its backup yet; see quorate health");
+    } else if (SystemClock()->Now() - checked_at > kFailureCheckPeriod) {
+      if (absl::Status failed = CheckFailedReplicas(admin, *topic); !failed.ok()) return failed;
+      checked_at = SystemClock()->Now();
     }
   }
 }
@@ -337,6 +365,12 @@ absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::stri
   if (status.ok() && !index->missing.empty()) status = raft_topics::BeginEmpty(admin, *created, index->missing);
   if (status.ok()) status = raft_topics::AwaitRestored(admin, *created, options.timeout);
   if (status.ok()) return index->info;
+  if (ReasonOf(status) == Reason::kHalted) {
+    return MakeError(
+        Reason::kHalted, Outcome::kUnknown,
+        absl::StrCat(status.message(),
+                     ". The replicas keep trying: mend the cause, or delete the topic and restore another backup"));
+  }
   return MakeError(
       ReasonOf(status), Outcome::kUnknown,
       absl::StrCat(status.message(),
