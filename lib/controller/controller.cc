@@ -104,6 +104,7 @@ void Controller::Renounce() {
   uncommitted_ = nullptr;
   prospect_ = Prospect();
   sweeper_.Clear();
+  counts_.Clear();
   reports_.Clear();
   sessions_.Clear();
 }
@@ -118,7 +119,7 @@ absl::StatusOr<Decision<Response>> Controller::Make(const RequestContext& ctx, D
                      absl::StrCat("The next record can't be at offset ", ctx.next_offset.value(), ": records up to ",
                                   uncommitted_->provenance().end.value(), " were replayed."));
   }
-  Draft draft(uncommitted_, ctx.next_offset, &suspicions_, ctx.now);
+  Draft draft(uncommitted_, ctx.next_offset, &suspicions_, ctx.now, &counts_);
   Portion portion{ctx.from, std::nullopt};
   absl::StatusOr<Response> response = [&]() -> absl::StatusOr<Response> {
     if constexpr (std::is_invocable_v<Decide, Draft&, Portion&>) {

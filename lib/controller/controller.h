@@ -55,6 +55,7 @@
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/leader_elections.h"
+#include "controller/partition_counts.h"
 #include "controller/partition_sweeper.h"
 #include "controller/placement_upkeep.h"
 #include "controller/requests.h"
@@ -186,7 +187,8 @@ class Controller {
   LeaderBalance balance_;
   PlacementUpkeep placement_{config_};
   LogReports reports_;
-  PartitionSweeper sweeper_{config_, reports_};
+  PartitionCounts counts_;
+  PartitionSweeper sweeper_{config_, reports_, &counts_};
   Epoch epoch_;
   MetadataImagePtr uncommitted_;
   Prospect prospect_;

@@ -20,7 +20,7 @@ Placer& Draft::placer() {
       suspects.push_back(broker.id);
     return true;
   });
-  placer_ = std::make_shared<Placer>(*image_, std::move(suspects));
+  placer_ = std::make_shared<Placer>(*image_, std::move(suspects), counts_);
   return *placer_;
 }
 

@@ -21,13 +21,15 @@
 
 namespace quorate::controller {
 
+class PartitionCounts;
 class Placer;
 class Suspicions;
 
 class Draft {
  public:
-  Draft(MetadataImagePtr base, Offset next_offset, const Suspicions* suspicions = nullptr, Instant now = {})
-      : image_(std::move(base)), next_offset_(next_offset), suspicions_(suspicions), now_(now) {}
+  Draft(MetadataImagePtr base, Offset next_offset, const Suspicions* suspicions = nullptr, Instant now = {},
+        PartitionCounts* counts = nullptr)
+      : image_(std::move(base)), next_offset_(next_offset), suspicions_(suspicions), now_(now), counts_(counts) {}
 
   // The base, with the records up to the last Settle() applied.
   [[nodiscard]] const MetadataImage& image() const { return *image_; }
@@ -55,6 +57,7 @@ class Draft {
   size_t settled_ = 0;
   const Suspicions* suspicions_;  // may be null
   Instant now_;
+  PartitionCounts* counts_;  // may be null
   std::shared_ptr<Placer> placer_;
 };
 

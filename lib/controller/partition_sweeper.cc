@@ -225,7 +225,7 @@ void PartitionSweeper::Decide(Draft& draft) const {
 
 void PartitionSweeper::Advance(const MetadataImage& image) {
   if (sweeps_.empty()) return;
-  Placer placer(image);
+  Placer placer(image, {}, counts_);
   Scan scan(config_, reports_, placer);
   while (!sweeps_.empty()) {
     Sweep& first = sweeps_.front();

@@ -41,7 +41,8 @@ bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image
 
 class PartitionSweeper {
  public:
-  PartitionSweeper(const ControllerConfig& config, const LogReports& reports) : config_(config), reports_(reports) {}
+  PartitionSweeper(const ControllerConfig& config, const LogReports& reports, PartitionCounts* counts = nullptr)
+      : config_(config), reports_(reports), counts_(counts) {}
 
   void Clear();
   // Call it when this controller becomes active. Queues the sweeps that the previous controller didn't finish.
@@ -85,6 +86,7 @@ class PartitionSweeper {
 
   const ControllerConfig& config_;
   const LogReports& reports_;
+  PartitionCounts* const counts_;    // may be null
   std::vector<Sweep> sweeps_;        // the most urgent one first
   absl::btree_set<NodeId> dropped_;  // brokers whose kIsDropped sweep has finished
 };

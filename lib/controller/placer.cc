@@ -30,9 +30,22 @@ class BestNode {
   Rank rank_ = {};
 };
 
+// Visits the records about the partitions that `topic` has.
+template <typename Record, typename Visit>
+void ForEachRecordOf(const metadata::PersistentMap<PartitionId, Record>& records, const MetadataImage& image,
+                     const TopicId& topic, const Visit& visit) {
+  records.ForEachFrom(PartitionId{topic, 0}, [&](const PartitionId& id, const Record& record) {
+    const metadata::PartitionState* const partition =
+        id.topic == topic ? image.state().topics().FindState(id) : nullptr;
+    if (partition != nullptr) visit(id, *partition, record);
+    return partition != nullptr;
+  });
+}
+
 }  // namespace
 
-Placer::Placer(const MetadataImage& image, ReplicaList suspects) : image_(image), suspects_(std::move(suspects)) {}
+Placer::Placer(const MetadataImage& image, ReplicaList suspects, PartitionCounts* counts)
+    : image_(image), suspects_(std::move(suspects)), counts_(counts == nullptr ? own_counts_ : *counts) {}
 
 Placer::~Placer() = default;
 
@@ -46,39 +59,56 @@ void Placer::CountLoads() {
     hosts_[broker.id].is_cordoned = IsCordoned(image_, broker.id);
     return true;
   });
-  const metadata::PlacementSection& placement = metadata::PlacementOf(image_);
-  placement.topics().ForEach([&](const TopicId& topic, TopicKind kind) {
+  counts_.ForgetDeleted(image_);
+  metadata::PlacementOf(image_).topics().ForEach([&](const TopicId& topic, TopicKind kind) {
     if (kind == TopicKind::kRaft) {
       CountGroups(topic);
       return true;
     }
-    image_.state().topics().ForEachState(topic, [&](const metadata::PartitionState& partition) {
-      const PartitionId id{topic, partition.partition()};
-      for (size_t i = 0; i < partition.replica_count(); ++i) {
-        const auto host = hosts_.find(partition.replica(i));
+    counts_.ForEach(image_, topic, [&](const PartitionCounts::Layout& layout, int partitions) {
+      for (const NodeId replica : layout.replicas) {
+        const auto host = hosts_.find(replica);
         if (host == hosts_.end()) continue;
-        ++host->second.Of(kind).replicas;
-        if (i > 0) ++host->second.Of(kind).beside[partition.replica(0)];
-        if (host->first != partition.leader()) continue;
-        ++host->second.Of(kind).leads;
-        if (kind == TopicKind::kOwnership && !IsMovable(id)) ++host->second.immovable;
+        Load& load = host->second.Of(kind);
+        load.replicas += partitions;
+        if (replica != layout.replicas.front()) load.beside[layout.replicas.front()] += partitions;
+        if (replica == layout.leader) load.leads += partitions;
       }
-      const metadata::PinRecord* const pin = placement.pins().Find(id);
-      if (pin != nullptr && pin->origin != partition.leader() && hosts_.contains(pin->origin))
-        ++hosts_[pin->origin].vacated;
     });
+    CountPinsAndRefusals(topic, kind);
     return true;
   });
   ReadHistories();
 }
 
+void Placer::CountPinsAndRefusals(const TopicId& topic, TopicKind kind) {
+  const metadata::PlacementSection& placement = metadata::PlacementOf(image_);
+  const auto count_immovable = [&](NodeId leader) {
+    if (kind == TopicKind::kOwnership && hosts_.contains(leader)) ++hosts_[leader].immovable;
+  };
+  ForEachRecordOf(
+      placement.pins(), image_, topic,
+      [&](const PartitionId& /*id*/, const metadata::PartitionState& partition, const metadata::PinRecord& pin) {
+        count_immovable(partition.leader());
+        if (pin.origin != partition.leader() && hosts_.contains(pin.origin)) ++hosts_[pin.origin].vacated;
+      });
+  ForEachRecordOf(
+      placement.refusals(), image_, topic,
+      [&](const PartitionId& id, const metadata::PartitionState& partition, const metadata::RefusalsRecord& refusals) {
+        if (refusals.is_recent && !placement.pins().Contains(id)) count_immovable(partition.leader());
+      });
+}
+
 void Placer::CountGroups(const TopicId& id) {
   Topic& topic = TopicOf(id);
-  image_.ForEachPartition(id, [&](const PartitionId& partition, const PartitionInfo& info) {
-    if (!metadata::PlacementOf(image_).pins().Contains(partition))
-      AddLoad(topic, info.replicas.front(), metadata::StayingReplicas(info), 1);
-    return true;
+  counts_.ForEach(image_, id, [&](const PartitionCounts::Layout& layout, int partitions) {
+    AddLoad(topic, layout.replicas.front(), layout.staying, partitions);
   });
+  ForEachRecordOf(
+      metadata::PlacementOf(image_).pins(), image_, id,
+      [&](const PartitionId& /*id*/, const metadata::PartitionState& partition, const metadata::PinRecord& /*pin*/) {
+        AddLoad(topic, partition.replica(0), metadata::StayingReplicas(partition.Unpack()), -1);
+      });
 }
 
 std::vector<Placer::GroupLoad> Placer::GroupLoads(const TopicId& topic) {
@@ -126,33 +156,33 @@ Placer::Topic& Placer::TopicOf(absl::string_view name, TopicKind kind) {
   if (!existing.has_value()) return topic;
   topic.id = existing->id;
   if (kind == TopicKind::kRaft) return topic;  // CountGroups fills it
-  image_.state().topics().ForEachState(topic.id, [&](const metadata::PartitionState& partition) {
-    const PartitionId id{topic.id, partition.partition()};
-    const auto leader = topic.shares.find(partition.leader());
-    if (leader == topic.shares.end()) return;
-    ++leader->second.leads;
-    if (kind == TopicKind::kOwnership && IsMovable(id)) leader->second.movable.push_back(id.partition);
-    // A partition that fails everywhere says nothing about a node.
-    const metadata::RefusalsRecord* const refusals = metadata::PlacementOf(image_).refusals().Find(id);
-    if (refusals == nullptr || metadata::KeepsFailing(image_, *refusals)) return;
-    for (auto& [node, share] : topic.shares) {
-      if (node != leader->first && RefusalRank(id, *share.host) > 0) ++share.refused;
-    }
+  counts_.ForEach(image_, topic.id, [&](const PartitionCounts::Layout& layout, int partitions) {
+    if (const auto leader = topic.shares.find(layout.leader); leader != topic.shares.end())
+      leader->second.leads += partitions;
   });
+  const auto count_refusals = [&](const PartitionId& id, const metadata::PartitionState& partition,
+                                  const metadata::RefusalsRecord& refusals) {
+    // A partition that fails everywhere says nothing about a node.
+    if (!topic.shares.contains(partition.leader()) || metadata::KeepsFailing(image_, refusals)) return;
+    for (auto& [node, share] : topic.shares) {
+      if (node != partition.leader() && RefusalRank(id, *share.host) > 0) ++share.refused;
+    }
+  };
+  ForEachRecordOf(metadata::PlacementOf(image_).refusals(), image_, topic.id, count_refusals);
   return topic;
 }
 
-void Placer::AddLoad(Topic& topic, NodeId leader, const ReplicaList& replicas, int sign) {
+void Placer::AddLoad(Topic& topic, NodeId leader, const ReplicaList& replicas, int partitions) {
   for (const NodeId replica : replicas) {
     const auto share = topic.shares.find(replica);
     if (share == topic.shares.end()) continue;
     Load& load = share->second.host->Of(topic.kind);
-    load.replicas += sign;
-    if (topic.kind == TopicKind::kRaft) share->second.groups += sign;
-    if (replica != replicas.front()) load.beside[replicas.front()] += sign;
+    load.replicas += partitions;
+    if (topic.kind == TopicKind::kRaft) share->second.groups += partitions;
+    if (replica != replicas.front()) load.beside[replicas.front()] += partitions;
     if (replica != leader) continue;
-    load.leads += sign;
-    share->second.leads += sign;
+    load.leads += partitions;
+    share->second.leads += partitions;
   }
 }
 
@@ -294,6 +324,22 @@ std::optional<Placer::Move> Placer::NextMove() {
   return std::nullopt;
 }
 
+// The giver's first partition that the taker hasn't refused. The topic is read only as far as that.
+std::optional<int32_t> Placer::FindMovable(Topic& topic, const Share& giver, const Host& taker) {
+  if (topic.kind != TopicKind::kOwnership) return std::nullopt;
+  for (size_t i = 0;; ++i) {
+    while (i == giver.movable.size()) {
+      const PartitionId id{topic.id, topic.listed};
+      const metadata::PartitionState* const partition = image_.state().topics().FindState(id);
+      if (partition == nullptr) return std::nullopt;
+      ++topic.listed;
+      const auto leader = topic.shares.find(partition->leader());
+      if (leader != topic.shares.end() && IsMovable(id)) leader->second.movable.push_back(id.partition);
+    }
+    if (RefusalRank({topic.id, giver.movable[i]}, taker) == 0) return giver.movable[i];
+  }
+}
+
 // Takes from the topic that the two share most unevenly.
 std::optional<Placer::Move> Placer::MoveBetween(NodeId giver, NodeId taker) {
   if (!std::exchange(has_all_topics_, true)) {
@@ -313,10 +359,8 @@ std::optional<Placer::Move> Placer::MoveBetween(NodeId giver, NodeId taker) {
     if (from == topic.shares.end() || to == topic.shares.end() || to->second.shuns_topic()) continue;
     const int gap = from->second.leads - to->second.leads;
     if (gap <= widest) continue;
-    const auto partition = std::ranges::find_if(from->second.movable, [&](int32_t index) {
-      return RefusalRank({topic.id, index}, *to->second.host) == 0;
-    });
-    if (partition == from->second.movable.end()) continue;
+    const std::optional<int32_t> partition = FindMovable(topic, from->second, *to->second.host);
+    if (!partition.has_value()) continue;
     move = Move{{topic.id, *partition}, taker};
     source = &from->second;
     widest = gap;

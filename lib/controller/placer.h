@@ -4,8 +4,8 @@
 // the nodes in one way, so that the balance has nothing to undo (docs/internals/placer.md). Kafka's topics are placed
 // as Kafka does it (placement.h).
 //
-// A Placer belongs to one decision, and counts that decision's own changes. It reads the applications' partitions once,
-// when it first has to choose. Not thread-safe.
+// A Placer belongs to one decision, and counts that decision's own changes. It takes the loads from the controller's
+// PartitionCounts, when it first has to choose. Not thread-safe.
 #ifndef QUORATE_CONTROLLER_PLACER_H_
 #define QUORATE_CONTROLLER_PLACER_H_
 
@@ -19,6 +19,7 @@
 
 #include "absl/strings/string_view.h"
 #include "controller/election.h"
+#include "controller/partition_counts.h"
 #include "metadata/records.h"
 #include "quorate/metadata.h"
 
@@ -26,8 +27,9 @@ namespace quorate::controller {
 
 class Placer {
  public:
-  // `image` outlives the placer. `suspects` are the nodes that their peers can't reach.
-  explicit Placer(const MetadataImage& image, ReplicaList suspects = {});
+  // `image` and `counts` outlive the placer. `suspects` are the nodes that their peers can't reach. Without `counts`,
+  // it reads all partitions.
+  explicit Placer(const MetadataImage& image, ReplicaList suspects = {}, PartitionCounts* counts = nullptr);
   ~Placer();
   Placer(const Placer&) = delete;
   Placer& operator=(const Placer&) = delete;
@@ -100,9 +102,9 @@ class Placer {
   struct Share {
     Host* host = nullptr;
     int leads = 0;
-    int groups = 0;   // GroupLoad::of_topic
-    int refused = 0;  // partitions that it gave up, and another node serves
-    std::vector<int32_t> movable;
+    int groups = 0;                // GroupLoad::of_topic
+    int refused = 0;               // partitions that it gave up, and another node serves
+    std::vector<int32_t> movable;  // among those that Topic::listed covers
 
     [[nodiscard]] bool shuns_topic() const { return refused > leads; }
   };
@@ -110,16 +112,19 @@ class Placer {
     TopicId id;  // zero for a topic that is being created
     TopicKind kind = TopicKind::kOwnership;
     std::map<NodeId, Share> shares;
+    int32_t listed = 0;  // so many of its first partitions were looked at for Share::movable
   };
 
   void CountLoads();
   void CountGroups(const TopicId& id);
+  void CountPinsAndRefusals(const TopicId& topic, TopicKind kind);
   void ReadHistories();
   Topic& TopicOf(absl::string_view name, TopicKind kind);
   Topic& TopicOf(const TopicId& id);
-  static void AddLoad(Topic& topic, NodeId leader, const ReplicaList& replicas, int sign);
+  static void AddLoad(Topic& topic, NodeId leader, const ReplicaList& replicas, int partitions);
   NodeId BestLeader(Topic& topic, const PartitionId& id, const ReplicaList& replicas, Acceptable acceptable);
   NodeId BestReplica(Topic& topic, const ReplicaList& others, Acceptable acceptable);
+  std::optional<int32_t> FindMovable(Topic& topic, const Share& giver, const Host& taker);
   std::optional<Move> MoveBetween(NodeId giver, NodeId taker);
   [[nodiscard]] bool IsInService(const Host& host) const;
   [[nodiscard]] bool IsMovable(const PartitionId& id) const;
@@ -127,6 +132,8 @@ class Placer {
 
   const MetadataImage& image_;
   const ReplicaList suspects_;
+  PartitionCounts own_counts_;
+  PartitionCounts& counts_;
   bool has_loads_ = false;
   std::map<NodeId, Host> hosts_;
   std::map<std::string, Topic, std::less<>> topics_;  // those that a choice has needed
