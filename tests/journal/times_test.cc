@@ -124,5 +124,21 @@ TEST_CASE("Appending to an index doesn't truncate the file, even if the largest 
   CHECK(machine.files.Contents("/data/orders-0/00000000000000000000.timeindex").size() == 12);
 }
 
+TEST_CASE("A segment rolls by its own age where timestamps are missing", "[journal]") {
+  const int64_t first = GENERATE(int64_t{-1}, kBegin);
+  const int64_t later = first < 0 ? GENERATE(int64_t{-1}, kBegin) : -1;
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  machine.journal->SetSegmentLimits(Key(0), {.segment_age = absl::Seconds(50)});
+  for (int i = 0; i < 4; ++i) {
+    REQUIRE(machine.Append(Key(0), MakeBatch(i, 1, 1, 10, i == 0 ? first : later)) == absl::OkStatus());
+    machine.RunFor(absl::Seconds(20));
+  }
+  const std::vector<LogPart> parts = machine.journal->Parts(Key(0));
+  REQUIRE(parts.size() == 2);
+  CHECK(parts.back().begin == Offset(3));
+}
+
 }  // namespace
 }  // namespace quorate::journal

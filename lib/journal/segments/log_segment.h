@@ -38,6 +38,7 @@ struct LogSegment {
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry; UINT64_MAX: unknown
   uint64_t untruncated_bytes = 0;   // the size before the first truncation, or 0; a reader may still use those bytes
+  int64_t opened_ms = -1;           // the wall time of this process's first write; -1 before that
   // The number of catalog files written before this segment was closed; UINT64_MAX while the segment is active. The
   // disk keeps only the two newest catalog files. Once `complete_at + 2` catalog files have been written, both files on
   // the disk were written after the segment was closed.

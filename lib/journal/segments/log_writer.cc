@@ -83,9 +83,11 @@ bool LogWriter::MustRoll(const wire::Batch& batch) const {
   if (roll_) return true;
   const LogSegment& segment = log_.back();
   if (segment.bytes == 0) return false;
-  const int64_t age = batch.header.max_timestamp - segment.first_timestamp;
-  const bool too_old = segment.first_timestamp >= 0 && batch.header.max_timestamp >= 0 &&
-                       options_.limits.segment_age != absl::InfiniteDuration() &&
+  // Without timestamps, the age counts from this process's first write to the segment, much as in Kafka.
+  const bool has_times = segment.first_timestamp >= 0 && batch.header.max_timestamp >= 0;
+  const int64_t open_for = segment.opened_ms < 0 ? 0 : options_.now_ms - segment.opened_ms;
+  const int64_t age = has_times ? batch.header.max_timestamp - segment.first_timestamp : open_for;
+  const bool too_old = options_.limits.segment_age != absl::InfiniteDuration() &&
                        age > absl::ToInt64Milliseconds(options_.limits.segment_age);
   const uint64_t entries = segment.bytes / std::max<uint64_t>(options_.limits.index_interval_bytes, 1) + 1;
   const uint64_t bytes_max = std::min<uint64_t>(options_.limits.segment_bytes, INT32_MAX);
@@ -107,6 +109,7 @@ absl::Status LogWriter::Add(const wire::Batch& batch) {
   QUORATE_INVARIANT(segment.bytes <= INT32_MAX, "bytes=", segment.bytes);  // the index stores 32-bit positions
   if (segment.unindexed > options_.limits.index_interval_bytes) AddIndexEntry(header);
   if (segment.bytes == 0) segment.first_timestamp = header.max_timestamp;
+  if (segment.bytes == 0 || segment.opened_ms < 0) segment.opened_ms = options_.now_ms;
   const bool has_times = segment.max_timestamp_offset != kNoOffset;
   if (header.max_timestamp < 0) {
     if (!has_times) segment.max_timestamp = options_.now_ms;  // Kafka uses the file's mtime in this case
