@@ -240,5 +240,28 @@ TEST_CASE("A new log goes where a move has asked for it, and avoids a cordoned d
   CHECK((!directories[0].is_cordoned && directories[1].is_cordoned));
 }
 
+TEST_CASE("A move that can't keep up with its producer lets another move go first", "[journal]") {
+  MovingLog log;
+  const PartitionKey quiet = Key(1);  // begins in the other directory
+  REQUIRE(log.machine.Create(quiet).ok());
+  REQUIRE(log.machine.Append(quiet, MakeBatch(0, 1, 1, 10)).ok());
+  log.Fill();
+  log.journal().SetDirectoryPolicy({.move_bytes_per_second = 200});
+  REQUIRE(log.journal().Move(kMoved, kOtherPath).ok());
+  REQUIRE(log.journal().Move(quiet, kPath).ok());
+  for (int second = 0; second < 80; ++second) {
+    log.Append();
+    log.machine.RunFor(absl::Seconds(1));
+  }
+  CHECK(log.ArrivalsIn(kPath).empty());
+  CHECK(log.Home() == kPath);
+  CHECK(log.journal().Problems().empty());
+
+  log.journal().SetDirectoryPolicy({});
+  log.machine.RunFor(absl::Seconds(15));
+  CHECK(log.Home() == kOtherPath);
+  log.CheckAndContinue();
+}
+
 }  // namespace
 }  // namespace quorate::journal

@@ -16,6 +16,8 @@ namespace {
 constexpr int64_t kExcerptBytes = 1 << 20;
 // A hold ends before kHungAfter, when the broker would count as hung.
 constexpr absl::Duration kHoldMax = absl::Seconds(4);
+// A move keeps its turn at least this long, so that a burst of its producers doesn't cost it the copy.
+constexpr absl::Duration kTurnMin = absl::Minutes(1);
 constexpr int kSetbacksMax = 100;
 // The estimate of the free space lags, so a move waits for about three seconds before it believes in a full disk.
 constexpr int kSetbacksForSpace = 8;
@@ -174,7 +176,8 @@ void Mover::BeginNext() {
     if (!cleanups_.empty()) return Clean(cleanups_.front());
     RelockableLock lock(mutex_);
     if (!is_enabled_ || requests_.empty()) return;
-    const auto [key, target] = *requests_.begin();
+    const auto next = yielded_.has_value() ? requests_.upper_bound(*yielded_) : requests_.end();
+    const auto [key, target] = *(next == requests_.end() ? requests_.begin() : next);
     lock.Unlock();
     DiskJournal* source = hooks_.home(key);
     if (source == nullptr || source == target) {
@@ -182,6 +185,7 @@ void Mover::BeginNext() {
       continue;
     }
     move_ = std::make_unique<Move>(Move{key, source, target, LogDraft(files_, target->path()), source->TopicOf(key)});
+    move_->began = clock_->Now();
     {
       const MutexLock again(mutex_);
       progress_ = Progress{key, target};
@@ -235,6 +239,10 @@ void Mover::OnWritten() {
     progress_ = Progress{move.key, move.target, move.draft.next(), move.draft.bytes()};
     throttle_.Charge(now, rate_, static_cast<int64_t>(SizeOf(std::exchange(move.excerpt.batches, {}))));
   }
+  if (YieldsTurn()) {
+    yielded_ = move.key;
+    return Abort(absl::AbortedError("it gains nothing on its producers, so the other moves go first"));
+  }
   if (move.excerpt.starts_over) {
     move.is_prepared = false;
     EndHold();
@@ -244,6 +252,17 @@ void Mover::OnWritten() {
   if (!move.is_prepared) return Prepare();
   if (move.hold_timer == Executor::kNoTimer) return Hold();
   move.source->ReadFinalState(move.key, move.draft.next(), Then(&Move::state, &Mover::Seal));
+}
+
+bool Mover::YieldsTurn() {
+  Move& move = *move_;
+  if (move.hold_timer != Executor::kNoTimer) return false;
+  // A draft that starts over has lost all that it had gained.
+  const int64_t lag = move.excerpt.starts_over ? INT64_MAX : move.excerpt.end - move.draft.next();
+  if (!move.first_lag.has_value() && !move.excerpt.starts_over) move.first_lag = lag;
+  if (lag <= 0 || lag < move.first_lag.value_or(0) || clock_->Now() - move.began < kTurnMin) return false;
+  const MutexLock lock(mutex_);
+  return requests_.size() > 1;
 }
 
 // Does all that needn't wait for the hold.
@@ -358,7 +377,10 @@ void Mover::Abort(const absl::Status& cause) {
     return PostAfter(ExponentialBackoff(kSetbackWaitMin, kSetbackWaitMax, move.setbacks++), &Mover::Read);
   }
   const bool is_stopping = ReasonOf(cause) == Reason::kShuttingDown;
-  if (is_stopping || absl::IsCancelled(cause)) {
+  const bool yields = absl::IsAborted(cause) && ReasonOf(cause) == Reason::kUnspecified;
+  if (yields) {
+    Log(LogLevel::kWarning, "replica_move_postponed", absl::StrCat("cause=\"", cause.message(), "\""));
+  } else if (is_stopping || absl::IsCancelled(cause)) {
     Log(LogLevel::kInfo, is_stopping ? "replica_move_postponed" : "replica_move_cancelled", "");
   } else {
     NoteFailure(move.key, move.topic, cause.message());
@@ -369,7 +391,7 @@ void Mover::Abort(const absl::Status& cause) {
   if (move.is_marked) cleanups_.push_back({move.key, move.source, Cleanup::Log::kKeep});
   cleanups_.push_back(move.is_marked ? Cleanup{move.key, move.target, Cleanup::Log::kRemove}
                                      : Cleanup{PartitionKey(), move.target, Cleanup::Log::kKeep});
-  Finish(/*keeps_request=*/is_stopping || absl::IsCancelled(cause));
+  Finish(/*keeps_request=*/yields || is_stopping || absl::IsCancelled(cause));
 }
 
 void Mover::Finish(bool keeps_request) {

@@ -1,6 +1,7 @@
 // File: journal/move/mover.h
 //
 // Moves partitions' logs between the data directories of a RoutingJournal, one at a time, while they serve.
+// A move that gains nothing on its producers lets the others go first, and then begins again.
 // docs/internals/data-path.md has the steps, and what a crash leaves after each.
 //
 // A leftover is a log that isn't the partition's current one: a copy before its commit, or the source afterwards.
@@ -88,6 +89,8 @@ class Mover {
     LogExcerpt excerpt = {};
     FinalState state = {};
     CopiedLog copy = {};
+    Instant began = {};
+    std::optional<int64_t> first_lag = {};  // in offsets, after the first excerpt
     int setbacks = 0;
     bool is_marked = false;    // the target's log is a leftover, and both directories may have marks
     bool is_prepared = false;  // nearly all of the draft is synced
@@ -112,6 +115,7 @@ class Mover {
   void Read();
   void Write();
   void OnWritten();
+  bool YieldsTurn();
   void Prepare();
   void CreateCopy();
   void Hold();
@@ -135,10 +139,11 @@ class Mover {
   const Hooks hooks_;
   Throttle throttle_;
 
-  // Only the pending step or operation uses these three.
+  // Only the pending step or operation uses these four.
   std::deque<Cleanup> cleanups_;
   bool is_cleaning_ = false;
   std::unique_ptr<Move> move_;
+  std::optional<PartitionKey> yielded_;  // the last move that gave its turn up; the search for the next begins after it
 
   mutable Mutex mutex_;
   std::map<PartitionKey, DiskJournal*> requests_ QUORATE_GUARDED_BY(mutex_);
