@@ -61,12 +61,16 @@ class SendableFiles final : public FileSystem {
   absl::Status SyncAll(const std::string& path) override {
     return common_sync ? files_->SyncAll(path) : absl::UnimplementedError("switched off");
   }
+  absl::StatusOr<PathInfo> Describe(const std::string& path) override {
+    return PathInfo{.device = path == on_other_disk ? 1u : 0u};
+  }
 
   [[nodiscard]] size_t open() const { return open_; }
   [[nodiscard]] size_t most_open() const { return most_open_; }
 
   bool common_sync = true;
-  bool has_links = false;  // every file appears to have another hard link
+  std::string on_other_disk;  // the directory that appears to lie on another file system
+  bool has_links = false;     // every file appears to have another hard link
 
  private:
   FileSystem* const files_;

@@ -9,6 +9,7 @@
 #include "base/file_errors.h"
 #include "journal/file_names.h"
 #include "journal/fixtures.h"
+#include "journal/sendable_files.h"
 
 namespace quorate::journal {
 namespace {
@@ -137,6 +138,33 @@ TEST_CASE("A directory that can't be removed blocks only a new partition of the 
   machine.RunFor(absl::Minutes(1));
   CHECK(two.Segment(0) == two.written[0]);
   CHECK(two.Segment(1) == two.written[1]);
+}
+
+TEST_CASE("A full disk behind a partition's link is reported, and stops only that partition", "[journal]") {
+  TwoPartitions two;
+  Machine& machine = two.machine;
+  SendableFiles files(&machine.files);
+  files.on_other_disk = "/data/orders-0";
+  machine.Stop();
+  machine.options.files = &files;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  machine.files.SetHook([](const testing::FileCallInfo& call) {
+    const bool is_full = call.call == testing::FileCall::kWrite && absl::StartsWith(call.path, "/data/orders-0/");
+    return is_full ? ErrnoError("write", call.path, ENOSPC) : absl::OkStatus();
+  });
+  for (int p = 0; p < 2; ++p) CHECK(two.Append(p, 1000) == absl::OkStatus());
+  machine.RunFor(absl::Seconds(15));
+  std::string reported;
+  for (const HealthProblem& problem : machine.journal->Problems()) reported += problem.kind + ": " + problem.message;
+  CHECK_THAT(reported, matchers::Contains("records_refused: the directory of orders-0"));
+  CHECK(two.Segment(1) == two.written[1]);
+  CHECK(machine.journal->CheckAppendTo(Key(1)) == absl::OkStatus());
+
+  machine.files.SetHook(nullptr);
+  machine.RunFor(absl::Seconds(20));
+  CHECK(two.Segment(0) == two.written[0]);
+  CHECK(machine.journal->Problems().empty());
+  machine.Stop();
 }
 
 }  // namespace

@@ -265,7 +265,7 @@ def journalled_data(node: Single) -> None:
 
 
 def full_journal(node: Single) -> None:
-    """The data directory's own disk has room, so only the journal knows why it refuses records."""
+    """The data directory's own disk has room, so only the journal knows why it refuses the partition's records."""
     node.settings[1] |= {"quorate.data.journal.bytes": 64 << 20, "quorate.data.flush": "none"}
     with node.mounted("-t", "tmpfs", "-o", "size=2m", "tmpfs") as disk:
         values = node.begin()
@@ -276,11 +276,11 @@ def full_journal(node: Single) -> None:
 
         def is_reported() -> bool:
             found = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False).stdout
-            return all(part in found for part in ("records_refused", "can't be written to segments", "symbolic link"))
+            return all(part in found for part in ("records_refused", "the directory of t-0", "No space left"))
 
         with ThreadPoolExecutor() as pool:
             written = pool.submit(node.write, b"b", 160, 500_000)
-            wait_until("the health check names the journal", is_reported, 30)
+            wait_until("the health check names the partition", is_reported, 30)
             node.run("mount", "-o", "remount,size=200m", disk)
             node.expect(values + written.result())
         node.tool("health", "--wait", 30)

@@ -327,7 +327,17 @@ void SettlerRound::Drop() {
 
 std::optional<PartitionKey> SettlerRound::DropFailedVisit(const absl::Status& error) {
   const std::optional<PartitionKey> key = std::exchange(current_, std::nullopt);
-  if (!key.has_value() || !IsAboutOnePath(error)) return std::nullopt;
+  if (!key.has_value()) return std::nullopt;
+  const auto has_own_disk = [&] {
+    const std::string topic = catalog_->With([&](const Catalog& catalog) {
+      const PartitionLog* log = catalog.Find(*key);
+      return log == nullptr ? std::string() : log->topic;
+    });
+    return options_.files->Exists(directories_.PathOf(*key, topic)).value_or(false) &&
+           directories_.IsOnOtherDevice(*key, topic);
+  };
+  // A full disk behind a link or a mount concerns no partition on the data directory's own disk.
+  if (!IsAboutOnePath(error) && !(IsOutOfSpace(error) && has_own_disk())) return std::nullopt;
   std::erase_if(visits_, [&](const Visit& visit) { return visit.key == *key; });
   visiting_ = false;
   if (visits_.empty()) round_bytes_ = round_files_ = 0;
