@@ -517,11 +517,18 @@ TEST_CASE("A follower keeps fetching into a healthy directory while another dire
   for (const int32_t partition : {0, 1, 2}) f.Assign(partition, 2, 4);  // only partition 1 is in /more
   f.Answer(f.Next(), {});
   // Responds to at most 10 requests with the first batch of partitions 1 and 2. Returns the number of requests.
+  std::optional<int64_t> start_of_idle;  // the log start offset that the last request for partition 2 has named
   const auto serve = [&] {
     int requests = 0;
     for (; requests < 10 && !f.NothingWithin(absl::Seconds(10)); ++requests) {
       const std::string batch = journal::MakeBatch(0, 4, 1, 10);
-      f.Answer(f.Next(), {FetchersFixture::Data(1, 0, batch), FetchersFixture::Data(2, 0, batch)});
+      ScriptedLeaders::Asked asked = f.Next();
+      for (const auto& topic : asked.request->topics) {
+        for (const auto& partition : topic.partitions) {
+          if (partition.partition == 2) start_of_idle = partition.log_start_offset;
+        }
+      }
+      f.Answer(std::move(asked), {FetchersFixture::Data(1, 0, batch), FetchersFixture::Data(2, 0, batch)});
     }
     return requests;
   };
@@ -539,12 +546,14 @@ TEST_CASE("A follower keeps fetching into a healthy directory while another dire
   const bool is_held = f.leaders.open.empty();
   CHECK(serve() > 0);
   CHECK(f.End(1) == 1);
-  if (is_held) CHECK(f.End(2) == 0);  // the hung directory's queue doesn't grow
+  if (is_held) CHECK(f.End(2) == 0);        // the hung directory's queue doesn't grow
+  if (is_held) CHECK(start_of_idle == -1);  // the leader needn't wait for this replica
 
   disk->Resume();
   f.machine.RunFor(absl::Seconds(1));
   serve();
   CHECK(f.End(2) == 1);
+  CHECK(start_of_idle.value_or(0) == 0);
 }
 
 }  // namespace

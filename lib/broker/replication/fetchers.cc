@@ -293,7 +293,13 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
   const bool is_offline =
       !replica.assignment().InIsr(context_->options.self) && context_->journal->IsOffline(follower.partition->key());
   const bool is_unusable = is_offline || follower.is_stuck;
-  const std::optional<Position> next = is_unusable ? std::nullopt : replica.NextFetch(now);
+  // A stuck member of the ISR fetches without its log start offset until it gets records. That tells the leader not to
+  // wait for it, which would otherwise cost producers a timeout in each partition.
+  follower.declined = follower.declined && follower.is_stuck;
+  const bool warns = follower.is_stuck && !follower.declined && replica.assignment().InIsr(context_->options.self);
+  std::optional<Position> next = is_unusable && !warns ? std::nullopt : replica.NextFetch(now);
+  if (warns && next.has_value()) next->start = kNoOffset;
+  if (warns && next.has_value() && next->request_offsets) next.reset();
   follower.leader = replica.assignment().leader;
   Leader& leader = LeaderOf(follower.leader);
   if (follower.leader_epoch != replica.assignment().leader_epoch) {
@@ -637,6 +643,11 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       // * or a diverging epoch, which the leader sends again if the replica refuses to truncate.
       const bool is_quiet =
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
+      if (to.is_stuck) {
+        to.declined = to.declined || !is_quiet;
+        if (to.declined) leader.session.Remove(partition);
+        continue;
+      }
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;
       to.errors = is_quiet ? 0 : to.errors + 1;
       if (data.error_code == wire::kNone) to.leader_watermark = Offset(data.high_watermark);

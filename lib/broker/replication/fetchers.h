@@ -76,6 +76,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     bool writing = false;   // the fetched records are being written to disk
     bool repairs = false;   // the replica is replacing its corrupt records with the leader's
     bool is_stuck = false;  // the replica's directory is stuck
+    bool declined = false;  // the stuck replica has dropped a response, and fetches no more
     int32_t leader_epoch = -1;
     Offset responded_from = kNoOffset;  // the fetch offset that the last response answered
     // Determines the backoff. Counts the consecutive responses for `responded_from` that carried an error code, a
