@@ -372,5 +372,24 @@ TEST_CASE("A deleted record disappears from the journal's files after journal_re
   CHECK(machine.ReadAll(Key(0), 0).value() == all);
 }
 
+TEST_CASE("Frequent restarts don't keep a deleted record in the journal's files", "[journal]") {
+  const std::string secret(100, 'a');  // the value of offset 0
+  Machine machine;
+  machine.options.journal_retention = absl::Hours(1);
+  machine.options.shrink_after = absl::Minutes(1);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(1)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(1), MakeBatch(0, 1, 1, secret.size())) == absl::OkStatus());
+  REQUIRE(machine.Call([&](auto done) { machine.journal->Remove(Key(1), std::move(done)); }).ok());
+  const int run_seconds = GENERATE(4, 40);
+  for (int seconds = 0; seconds < 120; seconds += run_seconds) {
+    machine.Stop();
+    REQUIRE(machine.Start() == absl::OkStatus());
+    machine.RunFor(absl::Seconds(run_seconds));
+    if (seconds == 0) CHECK(JournalFileBytes(&machine, secret) > 0);  // a single start isn't burdened
+  }
+  CHECK(JournalFileBytes(&machine, secret) == 0);
+}
+
 }  // namespace
 }  // namespace quorate::journal

@@ -7,6 +7,9 @@
 // A purge first *retires* the present files, which marks them for deletion. The writer then begins a new file. The
 // settler settles the batches of the retired files, and then deletes those files. The purger runs on the settler's
 // executor.
+//
+// The files found at a start are purged a little later. The file `quorate-purge` keeps that time until they are gone,
+// so that another restart doesn't postpone it.
 #ifndef QUORATE_JOURNAL_WAL_PURGER_H_
 #define QUORATE_JOURNAL_WAL_PURGER_H_
 
@@ -39,6 +42,7 @@ class Purger {
  private:
   void Schedule(Instant now);
   void Check(Instant previous);
+  absl::Duration TimeLeftAtStart(absl::Duration first);
 
   const JournalOptions& options_;
   const Parts parts_;
@@ -48,6 +52,8 @@ class Purger {
   uint64_t appends_ = 0;  // Catalog::appends at the last check
   Instant purge_at_ = Instant::Infinite();
   Instant idle_at_ = Instant::Infinite();
+  bool owes_first_purge_ = false;  // the files found at the start aren't all deleted yet
+  bool has_retired_ = false;
 };
 
 }  // namespace quorate::journal
