@@ -15,6 +15,7 @@
 #include "controller/isr.h"
 #include "controller/recovery.h"
 #include "controller/requests.h"
+#include "metadata/former_epoch.h"
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
 #include "metadata/log_doubt.h"
@@ -88,6 +89,12 @@ bool KeepsItsData(const BrokerRegistrationRequest& request, const BrokerInfo& fo
   if (doubt > metadata::LogDoubt::kCrashed && level < metadata::kQuorateVersionDoubts) return false;
   if (doubt == metadata::LogDoubt::kLost) return std::any_of(former.log_dirs.begin(), former.log_dirs.end(), remains);
   return std::all_of(former.log_dirs.begin(), former.log_dirs.end(), remains);
+}
+
+// Whether a new incarnation has a directory of the former one, and knows its last registration, whatever it has lost.
+bool NamesFormerEpoch(const BrokerRegistrationRequest& request, const BrokerInfo& former) {
+  return metadata::HasFeature(request.features, metadata::FeatureOfFormerEpoch(former.epoch).name) &&
+         std::ranges::find_first_of(request.log_dirs, former.log_dirs) != request.log_dirs.end();
 }
 
 // For whoever starts a second process by mistake, and looks for the first.
@@ -297,7 +304,8 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
   // Whoever has the former process's directory has its lock, so that process has ended, whatever its session says. That
   // it knows the last registration tells it from a copy of the directory.
   const bool keeps_its_data = existing != nullptr && KeepsItsData(request, *existing, image.quorate_version());
-  const bool succeeds = keeps_its_data && request.previous_epoch == existing->epoch;
+  const bool succeeds = (keeps_its_data && request.previous_epoch == existing->epoch) ||
+                        (existing != nullptr && NamesFormerEpoch(request, *existing));
   const bool in_session = existing != nullptr && !same_process && sessions.Valid(request.broker, now);
   if (in_session && !succeeds) {
     const char* hint = existing->endpoints == request.endpoints

@@ -2,17 +2,35 @@
 
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "config/property_defaults.h"
+#include "metadata/former_epoch.h"
 #include "metadata/hosting.h"
 #include "metadata/records.h"
 #include "metadata/shard_feature.h"
 #include "monitor/member_parts.h"
 #include "quorate/status.h"
 #include "raft_topics/plane.h"
+#include "storage/layout.h"
 #include "wire/errors.h"
 
 namespace quorate::node {
+namespace {
+
+constexpr absl::string_view kBrokerEpochName = "broker-epoch";
+
+// A missing or damaged file only costs the wait for the former session.
+std::optional<BrokerEpoch> ReadBrokerEpoch(FileSystem* files, const std::string& directory) {
+  constexpr uint64_t kBytesMax = 32;
+  const absl::StatusOr<std::string> text =
+      storage::ReadFile(files, storage::JoinPath(directory, kBrokerEpochName), kBytesMax);
+  int64_t epoch = 0;
+  if (!text.ok() || !absl::SimpleAtoi(*text, &epoch)) return std::nullopt;
+  return BrokerEpoch(epoch);
+}
+
+}  // namespace
 
 BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& dependencies, Parts parts)
     : options_(options), dependencies_(dependencies), parts_(std::move(parts)) {
@@ -29,6 +47,8 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
     broker.log_dirs = {parts_.metadata_directory};
     broker.previous_epoch = BrokerEpoch(INT64_MAX);
   }
+  if (const auto former = HasDisk() ? ReadBrokerEpoch(dependencies_.files, options_.metadata_dir()) : std::nullopt)
+    broker.features.push_back(metadata::FeatureOfFormerEpoch(*former));
   if (parts_.shards != nullptr || raft_ != nullptr) {
     broker.features.push_back(
         metadata::FeatureOf(options_.hosts_kafka_topics ? metadata::Hosting::kBoth : metadata::Hosting::kApplication));
@@ -135,7 +155,8 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   if (report) lifecycle_->ReportMetadata();
 }
 
-void BrokerRole::OnControllerChanged() {
+void BrokerRole::OnControllerChanged(NodeId leader) {
+  if (leader == kNoNode) return lifecycle_->OnControllerLost();
   lifecycle_->OnControllerChanged();
   isr_keeper_->OnControllerChanged();
   if (records_ != nullptr) records_->OnControllerChanged();
@@ -145,6 +166,7 @@ void BrokerRole::OnControllerChanged() {
 void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
   const bool leads = now.state == BrokerState::kRecovery || now.state == BrokerState::kRunning;
   if (now.epoch != kNoBrokerEpoch) parts_.data->OnRegistered(now.epoch);
+  StoreBrokerEpoch(now.epoch);
   if (KafkaErrorOf(now.problem) == wire::kDuplicateBrokerRegistration) parts_.data->OnDuplicateRegistration();
   if (now.state == BrokerState::kRunning) parts_.data->OnInService();
   leading_epoch_ = leads ? now.epoch : kNoBrokerEpoch;
@@ -158,6 +180,20 @@ void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
     status.broker_epoch = now.epoch;
     status.broker_problem = leaves_because_.ok() ? now.problem : leaves_because_;
   });
+}
+
+// A worker's directory, or one that the application supplies, may lie in memory.
+bool BrokerRole::HasDisk() const {
+  if (dependencies_.member != nullptr && dependencies_.member->is_worker) return false;
+  return dependencies_.files->Exists(storage::JoinPath(options_.metadata_dir(), storage::kMetaPropertiesName))
+      .value_or(false);
+}
+
+void BrokerRole::StoreBrokerEpoch(BrokerEpoch epoch) {
+  if (epoch == kNoBrokerEpoch || std::exchange(stored_epoch_, epoch) == epoch || !HasDisk()) return;
+  storage::ReplaceFile(dependencies_.files, options_.metadata_dir(), kBrokerEpochName,
+                       absl::StrCat(epoch.value(), "\n"))
+      .IgnoreError();
 }
 
 // A Kafka broker exits at once when its last log directory fails. This broker hands over its leaderships first, so that

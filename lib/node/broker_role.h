@@ -52,7 +52,7 @@ class BrokerRole {
 
   void Start();
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
-  void OnControllerChanged();
+  void OnControllerChanged(NodeId leader);  // kNoNode if none is known
   // Also waits for the application's data plane to release what has moved.
   void BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   // Moves this broker's partition leaderships to other brokers, and then halts the node.
@@ -63,6 +63,8 @@ class BrokerRole {
   void OnBrokerStatus(const broker::LifecycleStatus& now);
   void HandOverPartitions(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   void ChooseIsrOwner();
+  [[nodiscard]] bool HasDisk() const;
+  void StoreBrokerEpoch(BrokerEpoch epoch);
 
   const NodeOptions& options_;
   const NodeDependencies& dependencies_;
@@ -74,10 +76,11 @@ class BrokerRole {
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;
   std::shared_ptr<BrokerProbes> probes_;
   int16_t noted_version_ = 0;  // the last quorate.version that OnMetadata saw; used only by OnMetadata
-  // The next two members are used only on Parts::executor. `leading_epoch_` is the broker epoch in which this broker
+  // The next three members are used only on Parts::executor. `leading_epoch_` is the broker epoch in which this broker
   // may lead partitions. `leaves_because_` is the cause that was passed to LeaveBecause.
   BrokerEpoch leading_epoch_ = kNoBrokerEpoch;
   absl::Status leaves_because_;
+  BrokerEpoch stored_epoch_ = kNoBrokerEpoch;
 };
 
 }  // namespace quorate::node

@@ -429,7 +429,7 @@ void NodeImpl::OnLeadership(const Leadership& leadership) {
   const bool is_news = leadership.leader != noted_leadership_.leader || leadership.epoch != noted_leadership_.epoch ||
                        leadership.is_self != noted_leadership_.is_self;
   noted_leadership_ = leadership;
-  if (broker_ != nullptr && is_news && leadership.leader != kNoNode) broker_->OnControllerChanged();
+  if (broker_ != nullptr && is_news) broker_->OnControllerChanged(leadership.leader);
   status_.Update([&](NodeStatus& status) {
     status.leadership = leadership;
     status.active_controller = active;

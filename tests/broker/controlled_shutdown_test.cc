@@ -119,8 +119,8 @@ TEST_CASE("A broker that is left without a controller gives its hand-over up, bu
   std::move(again.replied)(BrokerHeartbeatResponse{true, false, false});
   const Instant alone = f.clock.Now();
   while (results.empty()) {
-    auto beat = f.Next(absl::Seconds(2));
-    std::move(beat.replied)(nobody);
+    REQUIRE(f.executor.RunUntilTrue([&] { return !f.channel.open.empty() || !results.empty(); }, absl::Seconds(2)));
+    if (results.empty()) std::move(f.Next().replied)(nobody);
     f.executor.RunUntilIdle();
     REQUIRE(f.clock.Now() - alone < absl::Seconds(5));
   }

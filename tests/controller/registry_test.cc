@@ -333,6 +333,20 @@ TEST_CASE("F-B02: who comes back with its directory needn't wait until its forme
     cluster.Send(cluster.Beat(1));
     CHECK(cluster.At(alone).leader == NodeId(1));
   }
+  SECTION("with its directory, but without proof of its data") {
+    back.previous_epoch = kNoBrokerEpoch;
+    back.features.push_back({"former.epoch:" + std::to_string(former.value() - 1), 0, 1});
+    for (const bool is_copy : {true, false}) {
+      CHECK_FALSE(cluster.controller().RegisterBroker(back, cluster.ctx()).ok());
+      cluster.Pass(absl::Seconds(1));
+      cluster.Send(cluster.Beat(2));
+      if (is_copy) CHECK_FALSE(cluster.controller().RegisterBroker(back, cluster.ctx()).ok());
+      back.features.back().name = "former.epoch:" + std::to_string(former.value());
+    }
+    REQUIRE(cluster.Take(cluster.controller().RegisterBroker(back, cluster.ctx())).ok());
+    CHECK(cluster.At(led).isr == Nodes({2}));
+    CHECK(cluster.At(alone).isr.empty());
+  }
   SECTION("with another one") {
     back.log_dirs = {DirectoryId(Uuid(500, 777))};
     auto other = cluster.controller().RegisterBroker(back, cluster.ctx());

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "node/node_cluster.h"
+#include "quorate/data_plane.h"
 #include "support/catch.h"
 
 namespace quorate::node {
@@ -79,6 +80,27 @@ TEST_CASE("F-B03: after a power loss, a node that restarts with an empty disk le
     CHECK(cluster.Partition(1, "orders", index)->leader != kNoNode);
     CHECK(cluster.Partition(1, "orders", index)->leader != NodeId(4));
   }
+}
+
+TEST_CASE("A crashed broker needn't wait for its former session, even if it can't prove what it holds") {
+  struct IdlePlane final : DataPlane {
+    void OnAcquired(const ShardPtr& /*shard*/) override {}
+    void OnHandOver(const ShardPtr& /*shard*/, Task release) override { std::move(release)(); }
+    void OnLost(const ShardPtr& /*shard*/) override {}
+  } plane;
+  const int nodes = GENERATE(1, 3);
+  const bool has_records = GENERATE(true, false);
+  NodeCluster cluster(nodes);
+  for (int id = 1; !has_records && id <= nodes; ++id) cluster.At(id).data_plane = &plane;
+  cluster.Configure([&](NodeOptions& options) {
+    options.broker.flush = DataFlush::kNone;
+    options.hosts_kafka_topics = has_records;
+  });
+  cluster.StartAll();
+  for (int id = 1; id <= nodes; ++id) cluster.Crash(id);
+  const Instant crashed = cluster.clock().Now();
+  cluster.StartAll();
+  CHECK(cluster.clock().Now() - crashed < cluster.At(1).options.broker_session_timeout / 2);
 }
 
 }  // namespace

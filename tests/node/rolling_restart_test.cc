@@ -60,5 +60,17 @@ TEST_CASE("Preferred leaders don't return after a rolling restart if leader reba
   CHECK(LedByPreferred(cluster, 1) == before);
 }
 
+TEST_CASE("The last node gives its hand-over up two seconds after the quorum has lost its leader") {
+  NodeCluster cluster(3);
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "t", 3, 3).ok());
+  const int last = Other(cluster.AwaitController());
+  for (const int id : {Other(last), Other(Other(last))}) cluster.Crash(id);
+  REQUIRE(cluster.Await([&] { return cluster.At(last).node->status().leadership.leader == kNoNode; }));
+  const Instant lost = cluster.clock().Now();
+  CHECK(ReasonOf(cluster.ControlledShutdown(last, absl::Seconds(3))) == Reason::kNoLeader);
+  CHECK(cluster.clock().Now() - lost >= absl::Seconds(2));
+}
+
 }  // namespace
 }  // namespace quorate::node

@@ -106,7 +106,15 @@ void Lifecycle::OnControllerChanged() {
   Post([](Lifecycle& self) {
     // A heartbeat to a new controller tells it early that we live; one that waits out a failure need not.
     self.backoff_ = absl::ZeroDuration();
+    if (std::exchange(self.lacks_controller_, false)) self.alone_since_.reset();
     self.HurryUp();
+  });
+}
+
+void Lifecycle::OnControllerLost() {
+  Post([](Lifecycle& self) {
+    self.lacks_controller_ = true;
+    self.BeginPatience();
   });
 }
 
@@ -131,6 +139,7 @@ void Lifecycle::BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocab
     }
     self.SetState(BrokerState::kPendingControlledShutdown);
     self.ArmShutdownTimer(timeout);
+    if (self.lacks_controller_) self.BeginPatience();
     self.HurryUp();
   });
 }
@@ -246,6 +255,7 @@ void Lifecycle::OnHeartbeatReply(absl::StatusOr<BrokerHeartbeatResponse> reply) 
   }
   backoff_ = absl::ZeroDuration();
   alone_since_.reset();
+  lacks_controller_ = false;
   logged_reason_ = Reason::kUnspecified;
   const bool had_problem = !status_.problem.ok();
   status_.problem = absl::OkStatus();
@@ -294,7 +304,11 @@ void Lifecycle::OnFailure(const absl::Status& why) {
                                          " cause=\"", ShownStatus(why), "\""));
   }
   Report();
-  if (GivesUpHandOver(why)) return;
+  if (ReasonOf(why) == Reason::kNoLeader || ReasonOf(why) == Reason::kUnreachable) {
+    BeginPatience();
+  } else if (!lacks_controller_) {
+    alone_since_.reset();
+  }
   absl::Duration max = std::max(kBackoffMin, options_.session_timeout / 2);
   if (KafkaErrorOf(why) == wire::kDuplicateBrokerRegistration) max = std::min(max, kDuplicateBackoffMax);
   backoff_ = backoff_ == absl::ZeroDuration() ? kBackoffMin : std::min(backoff_ * 2, max);
@@ -310,20 +324,18 @@ void Lifecycle::OnFailure(const absl::Status& why) {
 
 // The last brokers of a cluster that is stopped as a whole find no controller that could relieve them, and there will
 // be none: they don't wait for it until their deadline. An election takes far less than this patience.
-bool Lifecycle::GivesUpHandOver(const absl::Status& why) {
-  if (status_.state != BrokerState::kPendingControlledShutdown) return false;
-  const Reason reason = ReasonOf(why);
-  if (reason != Reason::kNoLeader && reason != Reason::kUnreachable) {
-    alone_since_.reset();
-    return false;
-  }
-  const Instant now = clock_->Now();
-  if (!alone_since_.has_value()) alone_since_ = now;
-  if (now - *alone_since_ < kHandOverPatience) return false;
-  FinishControlledShutdown(
-      MakeError(Reason::kNoLeader, Outcome::kNotApplied,
-                absl::StrCat("there is no active controller to take over what this broker leads: ", why.message())));
-  return true;
+void Lifecycle::BeginPatience() {
+  if (status_.state != BrokerState::kPendingControlledShutdown || alone_since_.has_value()) return;
+  const Instant since = clock_->Now();
+  alone_since_ = since;
+  executor_->PostAt(since + kHandOverPatience, [self = shared_from_this(), since] {
+    if (self->alone_since_ != since) return;
+    const absl::Status& last = self->status_.problem;
+    self->FinishControlledShutdown(
+        MakeError(Reason::kNoLeader, Outcome::kNotApplied,
+                  absl::StrCat("there is no active controller to take over what this broker leads",
+                               last.ok() ? "" : ": ", last.message())));
+  });
 }
 
 void Lifecycle::RegisterAnew(const absl::Status& why) {
@@ -387,6 +399,7 @@ void Lifecycle::FinishControlledShutdown(const absl::Status& result) {
   auto waiting = std::exchange(shutdown_done_, {});
   executor_->Cancel(shutdown_timer_);
   shutdown_deadline_ = Instant::Infinite();
+  alone_since_.reset();
   if (result.ok()) relieved_ = true;
   if (!stopped_) SetState(BrokerState::kShuttingDown);
   executor_->Cancel(timer_);

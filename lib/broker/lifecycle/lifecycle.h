@@ -90,6 +90,8 @@ class Lifecycle : public std::enable_shared_from_this<Lifecycle> {
   void ReportMetadata();
   // Another controller is active, or one is known again.
   void OnControllerChanged();
+  // This node knows of no leader of the quorum any more.
+  void OnControllerLost();
   // The host is ready for clients. Until then every heartbeat asks to stay fenced.
   void SetReady();
 
@@ -114,7 +116,7 @@ class Lifecycle : public std::enable_shared_from_this<Lifecycle> {
   void OnHeartbeatReply(absl::StatusOr<BrokerHeartbeatResponse> reply);
   void OnFailure(const absl::Status& why);
   void OnFenced(const BrokerHeartbeatResponse& reply);
-  bool GivesUpHandOver(const absl::Status& why);
+  void BeginPatience();
   void RegisterAnew(const absl::Status& why);
   void ScheduleNext(absl::Duration in);
   void HurryUp();
@@ -149,6 +151,7 @@ class Lifecycle : public std::enable_shared_from_this<Lifecycle> {
   bool stopped_ = false;
   bool ready_ = false;
   bool ever_registered_ = false;
+  bool lacks_controller_ = false;  // since OnControllerLost, none was named or has answered
   bool in_flight_ = false;
   bool hurry_ = false;        // something changed while a request was in flight
   uint64_t timer_round_ = 0;  // tells the timer that counts from its predecessors
