@@ -51,10 +51,10 @@ constexpr ProblemKind kOfNodes[] = {
     {"disk_full/near", kWarning, kNothing},
     {"disk_full/behind", kError, kReadiness},
     {"records_refused", kError, kNextStop,
-     "Enlarge the disk, delete topics, or lower their retention. If space is free, check the inodes, the quota, ulimit "
-     "-n, and any disk behind a partition's symbolic link"},
+     "Enlarge the disk, delete topics, or lower their retention. If space is free, check the inodes, the quota and "
+     "ulimit -n"},
     {"records_refused/directory", kError, kNothing,
-     "Correct that directory or its permissions; the node tries again by itself"},
+     "Correct that directory or its permissions, or make room on its disk; the node tries again by itself"},
     {"issuer_keys_missing", kError, kNextStop, kPublishKeys},
     {"issuer_keys_missing/since_start", kError, kReadiness, kPublishKeys},
     {"limit_reached", kError, kNothing},
@@ -106,6 +106,10 @@ constexpr ProblemKind kOfNodes[] = {
      "Bring the issuer back, or correct the listener's OAuth settings. Restart no other node until then"},
     {"clock_wrong", kWarning, kNothing, "Synchronize the nodes' clocks, and let the nodes reach each other"},
     {"replicas_lost", kWarning, kNothing},
+    {"metadata_lost", kWarning, kNothing},
+    {"import_interrupted", kWarning, kNothing,
+     "Keep clients away from the topics that were being imported: delete them, and begin their move again. Then run "
+     "quorate cluster confirm-recovery"},
     {"move_failed", kWarning, kNothing,
      "Remove the cause, and repeat quorate reassign-partitions --execute; or name the replica's present directory "
      "there"},
@@ -230,7 +234,7 @@ constexpr absl::string_view kSameOnNode[] = {
 constexpr absl::string_view kOfOwnCopies[] = {"replica_behind", "raft_replica_failed", "raft_replica_hangs"};
 constexpr absl::string_view kSharedByNodes[] = {
     "no_quorum",        "voter_lost",    "history_conflict", "under_replicated", "partitions_without_majority",
-    "too_few_replicas", "topic_missing", "topic_differs",    "host_down"};
+    "too_few_replicas", "topic_missing", "topic_differs",    "host_down",        "import_interrupted"};
 
 const ProblemKind* Find(absl::string_view key) {
   for (const absl::Span<const ProblemKind> rows : {absl::MakeConstSpan(kOfQuorums), absl::MakeConstSpan(kOfNodes)}) {

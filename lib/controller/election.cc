@@ -40,8 +40,8 @@ Election Elect(const PartitionInfo& current, const ReplicaList& isr, const Repli
     if (trusted(replica)) return {replica};
   }
   if (isr.empty() && elr.empty()) {
-    // A sole replica has the best log without being asked.
-    if (current.replicas.size() == 1 && acceptable(current.replicas.front()))
+    // A sole replica has the best log without being asked, unless it is doubted.
+    if (current.replicas.size() == 1 && trusted(current.replicas.front()))
       return {current.replicas.front(), false, true};
     if (mode == ElectionMode::kRecovery && acceptable(best_log)) return {best_log, false, true};
   }

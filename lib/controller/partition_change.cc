@@ -62,6 +62,15 @@ ReplicaList EligibleBeside(const ReplicaList& isr, const PartitionInfo& current,
   return elr;
 }
 
+// A broker that has lost a directory doesn't report the sole replicas that were in it (node/lost_replicas.h). So each
+// of its sole replicas needs a report, even one without a place.
+bool IsUnreportedSole(const PartitionInfo& current, const PartitionTarget& target, const PartitionRules& rules) {
+  if (current.replicas.size() != 1 || current.leader != kNoNode || rules.kind != TopicKind::kRecords) return false;
+  const BrokerInfo* broker = rules.image->FindBroker(current.replicas.front());
+  return broker != nullptr && broker->id != target.best_log && rules.level >= metadata::kQuorateVersionDoubts &&
+         metadata::DoubtOf(*broker) == metadata::LogDoubt::kLost;
+}
+
 // The members of the ISR and the ELR that may not use their places yet.
 ReplicaList InDoubt(const PartitionInfo& current, const PartitionTarget& target, const PartitionRules& rules) {
   ReplicaList doubted;
@@ -70,7 +79,8 @@ ReplicaList InDoubt(const PartitionInfo& current, const PartitionTarget& target,
     // An eligible replica that its leader adds to the ISR has fetched the whole log.
     const bool joins = !current.InIsr(replica) && IsAmong(target.isr, replica);
     if (joins || replica == target.distrusted || IsAmong(target.confirmed, replica)) continue;
-    if (metadata::MustReportLog(*rules.image, rules.kind, current, replica)) doubted.push_back(replica);
+    if (metadata::MustReportLog(*rules.image, rules.kind, current, replica) || IsUnreportedSole(current, target, rules))
+      doubted.push_back(replica);
   }
   return doubted;
 }

@@ -7,6 +7,7 @@
 #include "controller/errors.h"
 #include "metadata/image_state.h"
 #include "metadata/records.h"
+#include "quorate/migration.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {
@@ -34,6 +35,16 @@ int64_t HighestNumber(const Draft& draft) {
   return highest;
 }
 
+// The recovery changes the partition epoch, which is all that marks a pending import.
+bool EndsImport(const MetadataImage& image) {
+  bool ends = image.FeatureLevel(kUnconfirmedRecoveryFeature) >= kRecoveryEndedImport;
+  image.ForEachLeaderless([&](const PartitionId& id, const PartitionInfo& partition) {
+    ends = ends || (AwaitsImport(partition) && image.KindOf(id.topic) == TopicKind::kRecords);
+    return !ends;
+  });
+  return ends;
+}
+
 }  // namespace
 
 absl::Status RecordRecovery(const ControllerConfig& config, Epoch quorum_epoch, Random& random, Draft& draft) {
@@ -55,7 +66,8 @@ absl::Status RecordRecovery(const ControllerConfig& config, Epoch quorum_epoch, 
   if (draft.image().quorate_version() < kQuorateVersionRecovery) {
     draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionRecovery});
   }
-  draft.Add(metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature), 1});
+  draft.Add(metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature),
+                                         EndsImport(draft.image()) ? kRecoveryEndedImport : int16_t{1}});
   draft.Add(
       metadata::RecoveryRecord{static_cast<int32_t>(epoch), epoch << kBrokerEpochShift, epoch << kProducerIdShift});
   return absl::OkStatus();

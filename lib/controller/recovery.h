@@ -23,6 +23,10 @@
 
 namespace quorate::controller {
 
+// The level of kUnconfirmedRecoveryFeature after a recovery that has ended a partition's wait for its import. Earlier
+// releases treat it like level 1.
+inline constexpr int16_t kRecoveryEndedImport = 2;
+
 // Adds the records of a recovery. An error means that the controller must not serve, and names the remedy.
 absl::Status RecordRecovery(const ControllerConfig& config, Epoch quorum_epoch, Random& random, Draft& draft);
 

@@ -56,8 +56,8 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
     return true;
   });
   // Clients show only the features that are listed as supported.
-  if (image->has_unconfirmed_recovery()) {
-    response->supported_features.push_back({std::string(kUnconfirmedRecoveryFeature), 1, 1});
+  if (const int16_t level = image->FeatureLevel(kUnconfirmedRecoveryFeature); level > 0) {
+    response->supported_features.push_back({std::string(kUnconfirmedRecoveryFeature), 1, level});
   }
   for (const auto& [name, level, since] : metadata::kDerivedFeatures) {
     if (image->quorate_version() < since) continue;

@@ -32,7 +32,7 @@ endif()
 quorate_room(node
   SOURCES record_access.cc
   COLD_SOURCES kafka_node.cc kafka_plane.cc log_dirs.cc record_settings.cc ../auth/node_tokens.cc
-          former_log_dirs.cc lost_replicas.cc ../reports/disk_report.cc ../reports/journal_logs.cc
+          former_log_dirs.cc lost_metadata.cc lost_replicas.cc ../reports/disk_report.cc ../reports/journal_logs.cc
           ../transfer/import_checks.cc ../transfer/partition_export.cc ../transfer/partition_import.cc
           ../transfer/replica_importer.cc ../transfer/stopped_node.cc ../transfer/stored_metadata.cc
   DEPENDS quorate::broker quorate::client quorate::cluster quorate::grpc quorate::kafka quorate::oauth)

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/paths.h"
 #include "base/utf8.h"
 #include "journal/file_names.h"
 #include "node/lost_replicas.h"
@@ -30,10 +31,10 @@ std::string ReadLogDirs(const LogDirs::Directory& metadata, FileSystem* files) {
   return storage::ReadFile(files, LogDirsPath(metadata), kLogDirsBytesMax).value_or("");
 }
 
-// Lists the logs in `path` that have had a record. Only the journal knows those whose first records came just before a
-// crash.
-absl::StatusOr<std::vector<journal::KnownPartition>> UsedLogsIn(const std::string& path, absl::string_view id,
-                                                                DirectoryId locked, journal::JournalOptions options) {
+// Describes `path` with the logs that have had a record. Only the journal knows those whose first records came just
+// before a crash.
+absl::StatusOr<journal::DirectoryState> UsedLogsIn(const std::string& path, absl::string_view id, DirectoryId locked,
+                                                   journal::JournalOptions options) {
   const std::optional<DirectoryIdentity> identity = ReadDirectoryIdentity(options.files, path).value_or(std::nullopt);
   if (!identity.has_value() || identity->directory_id.ToString() != id)
     return absl::NotFoundError("the directory is gone, unreadable or formatted anew");
@@ -48,17 +49,20 @@ absl::StatusOr<std::vector<journal::KnownPartition>> UsedLogsIn(const std::strin
   options.on_unlisted = nullptr;
   const absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(std::move(options));
   if (!opened.ok()) return opened.status();
-  std::vector<journal::KnownPartition> logs = (*opened)->Partitions();
-  std::erase_if(logs, [](const journal::KnownPartition& log) { return log.end == Offset(0); });
-  return logs;
+  journal::DirectoryState state = std::move((*opened)->Directories().front());
+  std::erase_if(state.partitions, [](const journal::KnownPartition& log) { return log.end == Offset(0); });
+  return state;
 }
 
 }  // namespace
 
-absl::Status CheckFormerLogDirs(const LogDirs::Directory& metadata, const LogDirs& present,
-                                const journal::JournalOptions& common) {
+absl::StatusOr<std::vector<journal::Proof>> CheckFormerLogDirs(const LogDirs::Directory& metadata,
+                                                               const LogDirs& present,
+                                                               const journal::JournalOptions& common) {
   const std::string stored = ReadLogDirs(metadata, common.files);
-  for (const absl::string_view line : absl::StrSplit(stored, '\n', absl::SkipEmpty())) {
+  const std::vector<absl::string_view> lines = absl::StrSplit(stored, '\n', absl::SkipEmpty());
+  std::vector<journal::Proof> emptied;
+  for (const absl::string_view line : lines) {
     const std::pair<std::string, std::string> fields = absl::StrSplit(line, absl::MaxSplits(' ', 1));
     const std::string& id = fields.first;
     const std::string& path = fields.second;
@@ -69,25 +73,30 @@ absl::Status CheckFormerLogDirs(const LogDirs::Directory& metadata, const LogDir
                            absl::StrCat("event=directory_left path=", QuotedText(path),
                                         " effect=\"the start looks for records in it; if its disk hangs, delete ",
                                         LogDirsPath(metadata), " and start again\""));
-    const absl::StatusOr<std::vector<journal::KnownPartition>> logs = UsedLogsIn(path, id, metadata.id, common);
-    if (!logs.ok()) {
-      if (absl::Status listed = SuspectReplicasOf(id, common.files, metadata.path); !listed.ok()) return listed;
+    const absl::StatusOr<journal::DirectoryState> state = UsedLogsIn(path, id, metadata.id, common);
+    if (!state.ok()) {
+      const auto replaces = [&](const auto& one) { return IsSameDirectory(one.path, path); };
+      const GivenUpDirectory gone{id, std::ranges::none_of(present.directories, replaces), lines.size() == 1};
+      if (absl::Status listed = SuspectReplicasOf(gone, common.files, metadata.path); !listed.ok()) return listed;
       common.log_sink->Write(LogLevel::kWarning, "node",
                              absl::StrCat("event=directory_given_up path=", QuotedText(path),
-                                          " cause=", QuotedText(logs.status().message()),
-                                          " effect=\"any replicas in it are copied again; a sole one begins empty\""));
-    } else if (!logs->empty()) {
+                                          " cause=", QuotedText(state.status().message()),
+                                          " effect=\"any replicas in it are copied again; a sole one ",
+                                          gone.has_left ? "stays offline" : "begins empty", "\""));
+    } else if (const std::vector<journal::KnownPartition>& logs = state->partitions; logs.empty()) {
+      emptied.push_back(state->proof);
+    } else {
       return MakeError(
           Reason::kInvalidArgument, Outcome::kNotApplied,
           absl::StrCat(path, " has left log.dirs, but still has the records of ",
-                       journal::PartitionDirectoryName(logs->front().topic, logs->front().key.partition),
-                       logs->size() > 1 ? absl::StrCat(" and ", logs->size() - 1, " more") : "",
+                       journal::PartitionDirectoryName(logs.front().topic, logs.front().key.partition),
+                       logs.size() > 1 ? absl::StrCat(" and ", logs.size() - 1, " more") : "",
                        ": add it to log.dirs again, and move its replicas with quorate reassign-partitions. To give "
                        "them up instead, delete the file ",
                        LogDirsPath(metadata)));
     }
   }
-  return absl::OkStatus();
+  return emptied;
 }
 
 void StoreLogDirs(const LogDirs::Directory& metadata, const std::vector<LogDirs::Directory>& present,

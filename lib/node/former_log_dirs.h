@@ -9,16 +9,18 @@
 
 #include <vector>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "journal/journal.h"
 #include "node/log_dirs.h"
 
 namespace quorate::node {
 
 // Fails if a former directory is outside `present`, still works, and has records. One that has failed or is gone is
-// given up with a warning. `common` has the options that all the broker's journals share.
-absl::Status CheckFormerLogDirs(const LogDirs::Directory& metadata, const LogDirs& present,
-                                const journal::JournalOptions& common);
+// given up with a warning. Returns the proofs of those without records. `common` has the options that all the broker's
+// journals share.
+absl::StatusOr<std::vector<journal::Proof>> CheckFormerLogDirs(const LogDirs::Directory& metadata,
+                                                               const LogDirs& present,
+                                                               const journal::JournalOptions& common);
 
 // Call it once the start has accepted the directories. A failure is only logged, because a full disk must not keep a
 // node from starting.

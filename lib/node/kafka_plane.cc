@@ -11,9 +11,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/metrics_builder.h"
+#include "base/problem_kinds.h"
 #include "base/recent_problems.h"
 #include "broker/replicas.h"
 #include "config/keys.h"
+#include "controller/election.h"
+#include "controller/recovery.h"
 #include "groups/coordinator.h"
 #include "journal/journal.h"
 #include "kafka/handlers/backend.h"
@@ -89,11 +92,16 @@ absl::Status KafkaPlane::Open() {
   if (records->offline > 0 && failed >= directories_.size()) {
     Fail(MakeError(Reason::kStorage, Outcome::kNotApplied, "every directory in log.dirs is offline"));
   }
-  lost_ = std::make_unique<LostReplicas>(given_.files, given_.options->metadata_dir(), records->is_blank);
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
-  doubts_ = std::make_shared<broker::LogDoubts>(given_.options->id, journal_.get());
+  const std::string& home = given_.options->metadata_dir();
+  lost_ = std::make_shared<LostReplicas>(given_.files, home, records->is_blank, *journal_);
+  lost_metadata_ = std::make_unique<LostMetadata>(given_.files, home,
+                                                  HasUnusedMetadataLog(*given_.options, given_.files), *journal_);
+  broker::FormerDirectories former{.emptied = std::move(records->emptied)};
+  if (lost_->holds_any()) former.has_lost = std::bind_front(&LostReplicas::Holds, lost_);
+  doubts_ = std::make_shared<broker::LogDoubts>(given_.options->id, journal_.get(), std::move(former));
   return absl::OkStatus();
 }
 
@@ -179,8 +187,22 @@ void KafkaPlane::AddToRegistration(broker::LifecycleOptions* registration) const
 }
 
 std::shared_ptr<LogReporter> KafkaPlane::MakeLogReporter(Executor* executor) {
-  auto reporter = std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, given_.requests,
-                                                std::make_shared<JournalLogs>(journal_.get(), doubts_, executor));
+  JournalLogs::LossOf loss_of;
+  if (lost_->holds_any()) {
+    controller::ControllerConfig own;
+    own.unclean_leader_election_enable = given_.options->unclean_leader_election;
+    loss_of = [lost = lost_, requests = given_.requests, own](const PartitionId& id, const PartitionInfo& partition) {
+      const MetadataImagePtr image = requests->Image();
+      if (!lost->Holds(*image, id, partition)) return JournalLogs::Loss::kNone;
+      // The controller's own unclean elections wait for this report.
+      return controller::UncleanElections(own, *image).ModeOf(id.topic) == controller::ElectionMode::kUnclean
+                 ? JournalLogs::Loss::kAccepted
+                 : JournalLogs::Loss::kUnaccepted;
+    };
+  }
+  auto logs = std::make_shared<JournalLogs>(journal_.get(), doubts_, std::move(loss_of), executor);
+  auto reporter =
+      std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, given_.requests, std::move(logs));
   log_reporter_ = reporter;
   if (failed_directories_ > 0) reporter->OnDirectoryFailed();
   return reporter;
@@ -209,6 +231,7 @@ void KafkaPlane::CheckStoredLogs() {
   is_ahead_of_metadata_ = !ahead.ok();
   if (!ahead.ok()) return Fail(std::move(ahead));
   lost_->Judge(given_.options->id, *given_.requests->Image(), stored);
+  lost_metadata_->Judge(*given_.requests->Image(), stored);
 }
 
 bool KafkaPlane::OnCaughtUp(const MetadataImage& image) {
@@ -232,6 +255,12 @@ bool KafkaPlane::OnCaughtUp(const MetadataImage& image) {
 std::vector<HealthProblem> KafkaPlane::Problems() const {
   std::vector<HealthProblem> problems = journal_->Problems();
   AppendProblems(lost_->Problems(), &problems);
+  AppendProblems(lost_metadata_->Problems(), &problems);
+  if (given_.requests->Image()->FeatureLevel(kUnconfirmedRecoveryFeature) >= controller::kRecoveryEndedImport) {
+    problems.push_back(MakeProblem("import_interrupted",
+                                   "a quorum recovery has ended the wait of partitions whose import was pending, so "
+                                   "their leaders may lack Kafka's records"));
+  }
   return problems;
 }
 

@@ -16,6 +16,7 @@
 #include "broker/replicas.h"
 #include "node/broker_layer.h"
 #include "node/log_dirs.h"
+#include "node/lost_metadata.h"
 #include "node/lost_replicas.h"
 #include "node/protocol_server.h"
 #include "node/record_access.h"
@@ -74,7 +75,8 @@ class KafkaPlane final : public RecordPlane {
   // overwrite its records. To prevent that, OnMetadata fails the plane and ignores further metadata.
   std::atomic<bool> refuses_directories_{false};
   std::shared_ptr<broker::LogDoubts> doubts_;
-  std::unique_ptr<LostReplicas> lost_;
+  std::shared_ptr<LostReplicas> lost_;
+  std::unique_ptr<LostMetadata> lost_metadata_;
   std::vector<std::unique_ptr<File>> locks_;  // the lock files of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;
   const std::shared_ptr<broker::BrokerMetrics> metrics_;

@@ -19,6 +19,7 @@
 #include "journal/routing_journal.h"
 #include "net/descriptor_budget.h"
 #include "node/former_log_dirs.h"
+#include "node/lost_replicas.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
@@ -158,12 +159,15 @@ absl::Status CheckNoMetadataLost(const NodeOptions& options, FileSystem* files) 
 
 }  // namespace
 
-absl::Status CheckPartitionsHaveMetadata(const NodeOptions& options, FileSystem* files) {
+bool HasUnusedMetadataLog(const NodeOptions& options, FileSystem* files) {
   const std::string& first = options.metadata_dir();
   // An unused directory has an empty first segment. One without it has lost its log, which opening it reports.
-  const bool is_unused = files->Exists(journal::JoinPath(first, storage::SegmentName(Offset(0)))).value_or(false) &&
-                         !HasMetadataLog(files, first).value_or(true);
-  if (!options.metadata_log_dir.empty() || !is_unused) return absl::OkStatus();
+  return files->Exists(journal::JoinPath(first, storage::SegmentName(Offset(0)))).value_or(false) &&
+         !HasMetadataLog(files, first).value_or(true);
+}
+
+absl::Status CheckPartitionsHaveMetadata(const NodeOptions& options, FileSystem* files) {
+  if (!options.metadata_log_dir.empty() || !HasUnusedMetadataLog(options, files)) return absl::OkStatus();
   for (const std::string& path : options.log_dirs) {
     if (!HasPartitions(files, path).value_or(false)) continue;
     return RefuseDirectory(Reason::kInvalidArgument, path,
@@ -337,7 +341,9 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
 
   const LogDirs::Directory home{options.metadata_dir(), metadata_directory};
   if (environment.guards_former_directories) {
-    if (absl::Status kept = CheckFormerLogDirs(home, *dirs, journal); !kept.ok()) return kept;
+    absl::StatusOr<std::vector<journal::Proof>> emptied = CheckFormerLogDirs(home, *dirs, journal);
+    if (!emptied.ok()) return emptied.status();
+    records.emptied = *std::move(emptied);
   }
   std::vector<journal::JournalOptions> journals;
   for (const LogDirs::Directory& directory : records.directories) {
@@ -349,6 +355,9 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
     journals.push_back(journal);
   }
   records.is_blank = dirs->unavailable.empty() && std::ranges::all_of(journals, &journal::JournalOptions::create);
+  // The metadata directory may lie in memory, and `is_blank` then serves for this start.
+  if (records.is_blank && environment.guards_former_directories)
+    SuspectAllReplicas(environment.files, home.path).IgnoreError();
   journal::RoutingOptions routing{.placement_path = options.metadata_dir()};
   if (environment.allows_offline) routing.required = metadata_directory;
   for (const LogDirs::Unavailable& directory : dirs->unavailable) {

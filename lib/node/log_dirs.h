@@ -41,6 +41,9 @@ struct LogDirs {
 absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluster, DirectoryId metadata_directory,
                                     FileSystem* files, Clock* clock);
 
+// Whether the metadata directory is formatted, but nothing was ever written to its log.
+bool HasUnusedMetadataLog(const NodeOptions& options, FileSystem* files);
+
 // Fails if log.dirs have partitions but no metadata log, and metadata.log.dir doesn't say where that log belongs. Such
 // a node must not found a quorum, whose metadata would make strays of all the partitions.
 absl::Status CheckPartitionsHaveMetadata(const NodeOptions& options, FileSystem* files);
@@ -61,6 +64,7 @@ struct RecordsDirectory {
   std::vector<std::unique_ptr<File>> locks;  // the lock files of log.dirs; they must outlive the journal
   std::unique_ptr<journal::Journal> journal;
   std::vector<journal::UnlistedPartition> unlisted;  // partition directories on disk that the journal doesn't know
+  std::vector<journal::Proof> emptied;               // of the directories that have just left log.dirs without records
   bool is_blank = false;                             // no directory had a journal
 };
 

@@ -1,17 +1,22 @@
 #include "node/lost_replicas.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <set>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/problem_kinds.h"
+#include "controller/recovery.h"
 #include "journal/file_names.h"
 #include "journal/placement_file.h"
+#include "metadata/image_state.h"
 #include "metadata/log_doubt.h"
+#include "quorate/migration.h"
 #include "storage/layout.h"
 
 namespace quorate::node {
@@ -26,52 +31,129 @@ std::string ReadLostReplicas(FileSystem* files, const std::string& metadata_path
       .value_or("");
 }
 
+// Release 0.5 drops the lines that begin with a question mark.
+constexpr absl::string_view kAllSuspectLine = "? *";
+constexpr absl::string_view kAllHeldLine = "?held *";
+
 std::string SuspectLine(const journal::PartitionKey& key) {
   return absl::StrCat("? ", key.topic.ToString(), " ", key.partition);
 }
 
-}  // namespace
-
-absl::Status SuspectReplicasOf(absl::string_view directory_id, FileSystem* files, const std::string& metadata_path) {
-  const journal::Placement placement = journal::ReadPlacement(files, metadata_path).value_or(journal::Placement());
-  std::string lines;
-  for (const auto& [key, partition] : placement.partitions) {
-    if (partition.directory.ToString() == directory_id) absl::StrAppend(&lines, SuspectLine(key), "\n");
-  }
-  if (lines.empty()) return absl::OkStatus();
-  return storage::ReplaceFile(files, metadata_path, kLostReplicasName, lines + ReadLostReplicas(files, metadata_path));
+std::string HeldLine(const journal::PartitionKey& key) {
+  return absl::StrCat("?held ", key.topic.ToString(), " ", key.partition);
 }
 
-LostReplicas::LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank)
+absl::Status AddLines(FileSystem* files, const std::string& metadata_path, const std::string& lines) {
+  const std::string listed = ReadLostReplicas(files, metadata_path);
+  if (listed.starts_with(lines)) return absl::OkStatus();
+  return storage::ReplaceFile(files, metadata_path, kLostReplicasName, lines + listed);
+}
+
+bool IsSoleReplica(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) {
+  return partition.replicas.size() == 1 && image.KindOf(id.topic) == TopicKind::kRecords && !AwaitsImport(partition);
+}
+
+// A quorum recovery marks every partition as lossy, but elects nobody.
+bool HasHadLossyElection(const MetadataImage& image, const PartitionInfo& partition, int32_t after_epoch) {
+  return partition.lossy_leader_epoch > after_epoch &&
+         !controller::AwaitsFirstLeader(partition, metadata::LastRecovery(image).leader_epoch);
+}
+
+}  // namespace
+
+absl::Status SuspectReplicasOf(const GivenUpDirectory& directory, FileSystem* files, const std::string& metadata_path) {
+  const std::optional<journal::Placement> placement =
+      directory.was_only_one ? std::nullopt : journal::ReadPlacement(files, metadata_path);
+  if (!placement.has_value()) {
+    return AddLines(files, metadata_path,
+                    absl::StrCat(kAllSuspectLine, "\n", directory.has_left ? absl::StrCat(kAllHeldLine, "\n") : ""));
+  }
+  std::string lines;
+  for (const auto& [key, partition] : placement->partitions) {
+    if (partition.directory.ToString() != directory.id) continue;
+    absl::StrAppend(&lines, SuspectLine(key), "\n");
+    if (directory.has_left) absl::StrAppend(&lines, HeldLine(key), "\n");
+  }
+  return AddLines(files, metadata_path, lines);
+}
+
+absl::Status SuspectAllReplicas(FileSystem* files, const std::string& metadata_path) {
+  return AddLines(files, metadata_path, absl::StrCat(kAllSuspectLine, "\n"));
+}
+
+LostReplicas::LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank, const journal::Journal& journal)
     : files_(files),
       metadata_path_(std::move(metadata_path)),
       is_blank_(is_blank),
-      listed_(ReadLostReplicas(files_, metadata_path_)) {}
+      listed_(ReadLostReplicas(files_, metadata_path_)) {
+  for (const absl::string_view line : absl::StrSplit(listed_, '\n')) {
+    holds_all_ = holds_all_ || line == kAllHeldLine;
+    const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');
+    if (words.size() < 3 || words[0] != "?held") continue;
+    PartitionId id{TopicId(Uuid::Parse(words[1]).value_or(Uuid())), 0};
+    int32_t epoch = kUnjudged;
+    if (!absl::SimpleAtoi(words[2], &id.partition) || (words.size() > 3 && !absl::SimpleAtoi(words[3], &epoch)))
+      continue;
+    held_[id] = std::max(held_[id], epoch);
+  }
+  if (held_.empty() && !holds_all_) return;
+  for (const journal::KnownPartition& log : journal.Partitions()) {
+    if (log.end == Offset(0)) continue;
+    const PartitionId id{TopicId(log.key.topic), log.key.partition};
+    with_records_.insert(id);
+    returned_.insert(held_.extract(id));
+  }
+  holds_any_ = holds_all_ || !held_.empty();
+}
+
+bool LostReplicas::Holds(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const {
+  if (!holds_any_ || image.quorate_version() < metadata::kQuorateVersionDoubts) return false;
+  const MutexLock lock(mutex_);
+  const auto held = held_.find(id);
+  if (held != held_.end() && held->second != kUnjudged && !HasHadLossyElection(image, partition, held->second))
+    return true;
+  const bool is_suspect = holds_all_ ? !with_records_.contains(id) : held != held_.end() && held->second == kUnjudged;
+  return is_suspect && IsSoleReplica(image, id, partition);
+}
 
 void LostReplicas::Judge(NodeId self, const MetadataImage& image, const std::vector<journal::KnownPartition>& stored) {
-  // The first releases' directories look blank too.
-  const bool suspects_all = is_blank_ && image.quorate_version() >= metadata::kQuorateVersionDoubts;
-  if (listed_.empty() && !suspects_all) return;
+  if (listed_.empty() && !is_blank_) return;
   std::set<std::string> lines = absl::StrSplit(listed_, '\n', absl::SkipEmpty());
+  // The first releases' directories look blank too.
+  const bool suspects_all = (is_blank_ || lines.contains(std::string(kAllSuspectLine))) &&
+                            image.quorate_version() >= metadata::kQuorateVersionDoubts;
+  std::set<journal::PartitionKey> used;
   for (const journal::KnownPartition& log : stored) {
-    if (log.end > Offset(0)) lines.erase(SuspectLine(log.key));
+    if (log.end > Offset(0)) used.insert(log.key);
   }
+  Epochs held;
   image.ForEachReplicaOf(self, [&](const PartitionId& id, const PartitionInfo& partition) {
-    if (partition.replicas.size() > 1 || image.KindOf(id.topic) != TopicKind::kRecords) return true;
+    const journal::PartitionKey key{id.topic.value(), id.partition};
+    const auto name = [&] { return journal::PartitionDirectoryName(image.FindTopic(id.topic)->name, id.partition); };
+    const auto returned = returned_.find(id);
+    if (returned != returned_.end() && !HasHadLossyElection(image, partition, returned->second)) lines.erase(name());
+    const bool is_held = Holds(image, id, partition);
+    if (is_held) held[id] = partition.leader_epoch;
     // A partition in its first epoch hasn't seen this broker leave.
-    const bool is_lost =
-        (suspects_all && partition.leader_epoch > 0) || lines.contains(SuspectLine({id.topic.value(), id.partition}));
-    const std::optional<TopicInfo> topic = image.FindTopic(id.topic);
-    if (is_lost && topic.has_value()) lines.insert(journal::PartitionDirectoryName(topic->name, id.partition));
+    const bool is_empty = IsSoleReplica(image, id, partition) && !used.contains(key) &&
+                          ((suspects_all && partition.leader_epoch > 0) || lines.contains(SuspectLine(key)));
+    if (is_held || is_empty) lines.insert(name());
     return true;
   });
   std::erase_if(lines, [](const std::string& line) { return line.starts_with('?'); });
+  {
+    const MutexLock lock(mutex_);
+    held_ = held;
+    holds_all_ = false;
+  }
   if (lines.empty()) {
     if (!listed_.empty()) files_->Remove(storage::JoinPath(metadata_path_, kLostReplicasName)).IgnoreError();
     return;
   }
-  const absl::Status written =
-      storage::ReplaceFile(files_, metadata_path_, kLostReplicasName, absl::StrJoin(lines, "\n") + "\n");
+  std::string text = absl::StrJoin(lines, "\n") + "\n";
+  for (const auto& [id, epoch] : held)
+    absl::StrAppend(&text, HeldLine({id.topic.value(), id.partition}), " ", epoch, "\n");
+  const absl::Status written = storage::ReplaceFile(files_, metadata_path_, kLostReplicasName, text);
   const MutexLock lock(mutex_);
   names_ = absl::StrCat(*lines.begin(), lines.size() > 1 ? absl::StrCat(" and ", lines.size() - 1, " more") : "");
   has_file_ = written.ok() || !listed_.empty();
@@ -81,13 +163,17 @@ std::vector<HealthProblem> LostReplicas::Problems() const {
   RelockableLock lock(mutex_);
   const std::string names = names_;
   const bool has_file = has_file_;
+  const bool has_held = !held_.empty();
   lock.Unlock();
   const std::string path = storage::JoinPath(metadata_path_, kLostReplicasName);
   if (names.empty() || (has_file && !files_->Exists(path).value_or(true))) return {};
   return {MakeProblem(
       "replicas_lost",
-      absl::StrCat("the only replica of ", names, " has begun empty, because a data directory is gone"),
-      absl::StrCat("If the old disk still exists, use quorate storage import-partition. To accept the loss, ",
+      absl::StrCat("the only replica of ", names, " has lost its records, because a data directory is gone"),
+      absl::StrCat("If the old disk still exists, ",
+                   has_held ? "add it to log.dirs while the partitions are offline, or " : "",
+                   "use quorate storage import-partition. To accept the loss, ",
+                   has_held ? "run an unclean election for those that are offline, and " : "",
                    has_file ? absl::StrCat("delete the list ", path) : "restart the broker"))};
 }
 

@@ -1,12 +1,20 @@
 // File: node/lost_replicas.h
 //
-// A partition's only replica begins empty if its data directory is gone, and then looks healthy. So the broker lists
-// such replicas in the file `lost-replicas` of its metadata directory, and reports them until an operator deletes it.
+// Keeps track of the partitions whose only replica was in a data directory that the broker no longer has.
+// * If the directory was replaced, the replica begins empty, as in Kafka.
+// * If it has left log.dirs, the replica is *held*: the broker doesn't report its log, so it gets no leader until a
+//   lossy election, or until its records are back. This needs kQuorateVersionDoubts.
 //
-// All functions block. Any thread may call Problems, also during Judge.
+// The broker lists both kinds in the file `lost-replicas` of its metadata directory, and reports them until an operator
+// deletes it.
+//
+// Any thread may call the const methods, also during Judge. All functions but Holds and holds_any block.
 #ifndef QUORATE_NODE_LOST_REPLICAS_H_
 #define QUORATE_NODE_LOST_REPLICAS_H_
 
+#include <cstdint>
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,27 +28,48 @@
 
 namespace quorate::node {
 
-// Lists the replicas of a directory that is given up as suspects. Call it before the placement file is rewritten.
-absl::Status SuspectReplicasOf(absl::string_view directory_id, FileSystem* files, const std::string& metadata_path);
+struct GivenUpDirectory {
+  std::string id;
+  bool has_left = false;      // no other directory has taken its place
+  bool was_only_one = false;  // so the placement file may be missing or outdated
+};
+
+// Lists the directory's replicas as suspects. Call it before the placement file is rewritten.
+absl::Status SuspectReplicasOf(const GivenUpDirectory& directory, FileSystem* files, const std::string& metadata_path);
+// Call it before blank data directories get their journals, after which the next start couldn't tell.
+absl::Status SuspectAllReplicas(FileSystem* files, const std::string& metadata_path);
 
 class LostReplicas {
  public:
   // `is_blank`: no data directory had been used before this start, so every replica is a suspect.
-  LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank);
+  LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank, const journal::Journal& journal);
 
   // Keeps the suspects that have no other replica, and no records among `stored`. `image` must be current.
   // Call it once: concurrent calls would share a temporary file.
   void Judge(NodeId self, const MetadataImage& image, const std::vector<journal::KnownPartition>& stored);
+
+  [[nodiscard]] bool holds_any() const { return holds_any_; }  // false if Holds is never true
+  [[nodiscard]] bool Holds(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const;
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
 
  private:
+  // A held replica's leader epoch at the loss, or kUnjudged.
+  using Epochs = std::map<PartitionId, int32_t>;
+  static constexpr int32_t kUnjudged = INT32_MAX;
+
   FileSystem* const files_;
   const std::string metadata_path_;
   const bool is_blank_;
   const std::string listed_;  // the file at the start
+  // Only the constructor changes these three.
+  bool holds_any_ = false;
+  std::set<PartitionId> with_records_;  // filled only if the file names held replicas
+  Epochs returned_;                     // those that have records again
 
   mutable Mutex mutex_;
-  std::string names_ QUORATE_GUARDED_BY(mutex_);  // empty if nothing is lost
+  Epochs held_ QUORATE_GUARDED_BY(mutex_);
+  bool holds_all_ QUORATE_GUARDED_BY(mutex_) = false;  // until Judge: every sole replica without records
+  std::string names_ QUORATE_GUARDED_BY(mutex_);       // empty if nothing is lost
   bool has_file_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

@@ -29,16 +29,19 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
 std::optional<LogSource::Reading> JournalLogs::ReadDormant(const PartitionId& id,
                                                            const PartitionInfo& partition) const {
   if (AwaitsImport(partition) || journal_->Has({id.topic.value(), id.partition})) return std::nullopt;
+  if (loss_of_ != nullptr && loss_of_(id, partition) != Loss::kNone) return std::nullopt;
   return Reading{{}, doubts_->Of(id)};
 }
 
 void JournalLogs::Read(const PartitionId& id, const PartitionInfo& partition, Done done) {
   const journal::PartitionKey key{id.topic.value(), id.partition};
   const bool awaits_import = AwaitsImport(partition);
-  if (!journal_->Has(key)) {
-    return executor_->Post([reading = ReadDormant(id, partition), done = std::move(done)]() mutable {
-      std::move(done)(std::move(reading));
-    });
+  const Loss loss = loss_of_ == nullptr ? Loss::kNone : loss_of_(id, partition);
+  if (loss != Loss::kNone || !journal_->Has(key)) {
+    std::optional<Reading> reading = ReadDormant(id, partition);
+    if (loss == Loss::kAccepted) reading = Reading{{}, metadata::LogDoubt::kLost};
+    return executor_->Post(
+        [reading = std::move(reading), done = std::move(done)]() mutable { std::move(done)(std::move(reading)); });
   }
   journal_->Open(key, [doubts = doubts_, id, awaits_import,
                        done = std::move(done)](const absl::StatusOr<journal::PartitionState>& state) mutable {

@@ -6,6 +6,8 @@
 #ifndef QUORATE_REPORTS_JOURNAL_LOGS_H_
 #define QUORATE_REPORTS_JOURNAL_LOGS_H_
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -22,8 +24,14 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state);
 
 class JournalLogs final : public LogSource {
  public:
-  JournalLogs(journal::Journal* journal, std::shared_ptr<const broker::LogDoubts> doubts, Executor* executor)
-      : journal_(journal), doubts_(std::move(doubts)), executor_(executor) {}
+  // A log whose directory is gone is reported only if its partition may begin empty.
+  enum class Loss : uint8_t { kNone, kUnaccepted, kAccepted };
+  using LossOf = std::function<Loss(const PartitionId&, const PartitionInfo&)>;
+
+  // `loss_of` may be null.
+  JournalLogs(journal::Journal* journal, std::shared_ptr<const broker::LogDoubts> doubts, LossOf loss_of,
+              Executor* executor)
+      : journal_(journal), doubts_(std::move(doubts)), loss_of_(std::move(loss_of)), executor_(executor) {}
 
   [[nodiscard]] TopicKind kind() const override { return TopicKind::kRecords; }
   [[nodiscard]] metadata::LogDoubt worst_doubt() const override { return doubts_->worst(); }
@@ -35,6 +43,7 @@ class JournalLogs final : public LogSource {
  private:
   journal::Journal* const journal_;
   const std::shared_ptr<const broker::LogDoubts> doubts_;
+  const LossOf loss_of_;
   Executor* const executor_;
 };
 

@@ -46,6 +46,13 @@ class OneNode(Nodes):
             subprocess.run([self.program, "console-producer", "--bootstrap-server", self.servers, "--topic", topic],
                            input=b"kept\n", timeout=TIMEOUT_S, check=True)
 
+    def elect_uncleanly(self) -> None:
+        wait_until("one partition is offline", lambda: "left" in self.offline() or "right" in self.offline())
+        self.tool("leader-election", "--election-type", "unclean", "--all-topic-partitions")
+
+    def offline(self) -> str:
+        return self.tool("topics", "--describe", "--unavailable-partitions")
+
     def count_records(self) -> int:
         return sum(int(self.tool("get-offsets", "--topic", topic).rpartition(":")[2]) for topic in TOPICS)
 
@@ -75,9 +82,11 @@ def check_directory_with_records(before: tuple[str, ...], after: str) -> None:
 def check_ways_out() -> None:
     with three_nodes(sys.argv[1], {"broker.session.timeout.ms": 2000, "broker.heartbeat.interval.ms": 200},
                      OneNode) as node:
-        def restart_with(*names: str) -> int:
+        def restart_with(*names: str, has_lost_one: bool = False) -> int:
             node.use(*names)
             node.serve()
+            if has_lost_one:
+                node.elect_uncleanly()
             records = node.count_records()
             node.stop(1)
             return records
@@ -90,7 +99,7 @@ def check_ways_out() -> None:
         require(restart_with("moved", "b", "kept") == len(TOPICS), "a moved or an empty directory has cost records")
         require("directory_given_up" not in node.last_log(), "a moved or an empty directory counts as given up")
         (node.folder / "moved").rename(node.folder / "unmounted")
-        require(restart_with("b", "kept") == 1, "the other directory's record is gone")
+        require(restart_with("b", "kept", has_lost_one=True) == 1, "the other directory's record is gone")
         require("event=directory_given_up" in node.last_log(), "a vanished directory is given up silently")
         node.use("kept")
         node.require_refusal(f"delete the file {node.folder}/meta/log-dirs")

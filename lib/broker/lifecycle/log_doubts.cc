@@ -21,7 +21,8 @@ LogDoubt DoubtOfDirectory(const Proof& proof, const Proof& newest) {
 
 }  // namespace
 
-LogDoubts::LogDoubts(NodeId self, journal::Journal* journal) : self_(self), journal_(journal) {
+LogDoubts::LogDoubts(NodeId self, journal::Journal* journal, FormerDirectories former)
+    : self_(self), journal_(journal), former_(std::move(former)) {
   const std::vector<journal::DirectoryState> directories = journal->Directories();
   directories_ = directories.size();
   Proof newest;
@@ -29,7 +30,10 @@ LogDoubts::LogDoubts(NodeId self, journal::Journal* journal) : self_(self), jour
     if (directory.proof.broker_epoch > newest.broker_epoch) newest = directory.proof;
   }
   stores_state_ = newest.state != Proof::State::kUnknown;
+  // This doubt makes the controller wait for the reports, and lets it accept that a directory has left.
+  if (former_.has_lost != nullptr) worst_ = LogDoubt::kLost;
   if (!stores_state_) {
+    if (worst_ == LogDoubt::kLost) return;
     // The controller may not know doubts, so the proof covers all logs or none.
     proven_epoch_ = BrokerEpoch(journal->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
     return;
@@ -43,8 +47,14 @@ LogDoubts::LogDoubts(NodeId self, journal::Journal* journal) : self_(self), jour
     ++remaining;
     usual_ = std::max(usual_, DoubtOfDirectory(directory.proof, newest));
   }
+  for (const Proof& proof : former_.emptied) {
+    if (proof.broker_epoch != newest.broker_epoch) continue;
+    ++remaining;
+    usual_ = std::max(usual_, DoubtOfDirectory(proof, newest));
+    worst_ = LogDoubt::kLost;
+  }
   if (remaining < newest.directories) usual_ = LogDoubt::kLost;
-  worst_ = usual_;
+  worst_ = std::max(worst_, usual_);
   for (const journal::DirectoryState& directory : directories) {
     const LogDoubt doubt = DoubtOfDirectory(directory.proof, newest);
     for (const journal::KnownPartition& log : directory.partitions) {
@@ -113,6 +123,7 @@ void LogDoubts::ListOpenDoubts() {
     const LogDoubt doubt = AtStart(id);
     if (doubt == LogDoubt::kNone || !metadata::HasClaim(partition, self_)) return true;
     if (image_->KindOf(id.topic) != TopicKind::kRecords) return true;
+    if (former_.has_lost != nullptr && former_.has_lost(*image_, id, partition)) return true;
     // A sole replica keeps its place while its directory is offline. That directory gets no new proof anyway.
     if (partition.replicas.size() > 1 || !journal_->IsOffline({id.topic.value(), id.partition}))
       open_[doubt].Insert(id);

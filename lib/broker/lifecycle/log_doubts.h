@@ -13,6 +13,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "base/mutex.h"
@@ -23,10 +25,18 @@
 
 namespace quorate::broker {
 
+// What the broker knows about the directories that have left log.dirs.
+struct FormerDirectories {
+  std::vector<journal::Proof> emptied = {};  // of those that have just left, and were found without records
+  // Whether a sole replica was in one that is gone. Its loss is stored elsewhere, so it is no open doubt. Null if there
+  // is no such replica.
+  std::function<bool(const MetadataImage&, const PartitionId&, const PartitionInfo&)> has_lost = nullptr;
+};
+
 class LogDoubts {
  public:
   // The journal must have just been opened, and must stay valid until Stop has returned.
-  LogDoubts(NodeId self, journal::Journal* journal);
+  LogDoubts(NodeId self, journal::Journal* journal, FormerDirectories former = {});
 
   // The broker registers with these two: it has all that it acknowledged up to that epoch, but for that doubt (K-R6).
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
@@ -48,6 +58,7 @@ class LogDoubts {
 
   const NodeId self_;
   journal::Journal* const journal_;
+  const FormerDirectories former_;
   // Only the constructor changes these five.
   size_t directories_ = 0;
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;

@@ -14,6 +14,7 @@
 #include "cli/storage/storage_format.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
+#include "quorate/migration.h"
 #include "quorate/quorum_recovery.h"
 #include "quorate/storage_adapters.h"
 
@@ -210,6 +211,7 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
   const auto is_current = [&](NodeId broker) { return !older->contains(broker) || older->at(broker).is_last_state; };
   std::vector<std::string> lost;
   std::vector<std::string> behind;
+  std::vector<std::string> importing;
   size_t intact = 0;
   (*image)->ForEachTopic([&](const TopicInfo& topic) {
     if ((*image)->KindOf(topic.id) == TopicKind::kOwnership) return true;
@@ -221,6 +223,8 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
           (*image)->KindOf(id.topic) == TopicKind::kRaft
               ? 2 * std::ranges::count_if(partition.replicas, is_complete) > std::ssize(partition.replicas)
               : std::ranges::any_of(partition.isr, is_complete) || std::ranges::any_of(partition.elr, is_complete);
+      if (AwaitsImport(partition) && (*image)->KindOf(id.topic) == TopicKind::kRecords)
+        importing.push_back(absl::StrCat(topic.name, "-", id.partition));
       if (is_intact) {
         ++intact;
       } else {
@@ -236,6 +240,12 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
       << ".\n";
   PrintPartitions(out, "Partitions that lose all records", lost, true);
   PrintPartitions(out, "Partitions that may lose their newest records", behind, uncompared.empty());
+  if (!importing.empty()) {
+    PrintPartitions(out, "Partitions that stop waiting for their import", importing, true);
+    Warn(context,
+         "an import is pending, so a replica without Kafka's records may lead. After the recovery, delete these "
+         "topics, and begin their move again");
+  }
   out << "Partitions that only the lost metadata knows aren't counted. Brokers keep them as strays.\n";
   for (const auto& entry : *older) {
     if (is_current(entry.first)) continue;
