@@ -85,7 +85,7 @@ inline constexpr int16_t kQuorateVersionShareGroups = 9;  // and the settings of
 inline constexpr int16_t kQuorateVersionClusterMembers = 10;
 inline constexpr int16_t kQuorateVersionRaftTopics = 11;
 
-// A quorum recovery (quorate/quorum_recovery.h) sets this feature to level 1, because the restored settings may be
+// A quorum recovery (quorate/quorum_recovery.h) raises this feature above 0, because the restored settings may be
 // outdated. Brokers then delete nothing by themselves, and neither should an application's own data plane. The operator
 // confirms the settings by downgrading the feature to level 0.
 inline constexpr absl::string_view kUnconfirmedRecoveryFeature = "quorate.recovery.unconfirmed";
