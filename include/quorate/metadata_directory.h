@@ -35,6 +35,11 @@ absl::StatusOr<bool> HasMetadataLog(FileSystem* files, const std::string& path);
 // listeners without a host get the node's address in controller.quorum.voters, or else in the initial voters.
 std::vector<Endpoint> AdvertisedListeners(const NodeOptions& options, const DirectoryIdentity& identity);
 
+// Call it after FormatScramUsers, with the same path and users. It notes which of them come from
+// quorate.sasl.scram.listed.users, so that the node follows an edit of that list even before its first start.
+absl::Status NoteListedUsers(FileSystem* files, const std::string& path, const NodeOptions& options,
+                             const std::vector<ScramUser>& users);
+
 // Reads the metadata of a stopped node. The result includes records that may not be committed. Fails with kInUse if the
 // node is running.
 absl::StatusOr<MetadataImagePtr> ReadMetadataDirectory(FileStorageOptions storage);

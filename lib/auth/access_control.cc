@@ -19,7 +19,6 @@
 #include "config/option_fields.h"
 #include "metadata/image_state.h"
 #include "security/principal.h"
-#include "security/scram.h"
 
 namespace quorate::node {
 namespace {
@@ -162,21 +161,18 @@ void WarnOfScramPeers(const NodeOptions& options, LogSink& sink) {
 AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
                                 const std::shared_ptr<ScramUsers>& users,
                                 const std::function<MetadataImagePtr()>& image, AccessControl* access) {
-  // An unknown user gets a fake salt, so that a login attempt doesn't reveal which users exist. The fake salt is
-  // derived from the cluster id, so all nodes give the same salt. A SASL listener reveals that id only after a login.
-  // A client that knows the id from elsewhere can recognize a fake salt.
-  const std::string salt_key = cluster.ToString();
-  const security::ScramLookup lookup = [users, image, salt_key, excluded = UsersExcludedFromScram(options)](
+  // An unknown user gets a fake salt, so that a login attempt doesn't reveal which users exist.
+  const security::ScramLookup lookup = [users, image, cluster, excluded = UsersExcludedFromScram(options)](
                                            SaslMechanism mechanism, absl::string_view user) {
     const MetadataImagePtr newest = image();
     const auto scram = static_cast<ScramMechanism>(mechanism);
-    ScramCredential decoy = security::MakeDecoy(salt_key, mechanism, user, users->Forms(*newest, scram));
+    ScramCredential decoy = users->Decoy(*newest, cluster, scram, user);
     return excluded.contains(user) ? decoy : users->Find(*newest, scram, user).value_or(std::move(decoy));
   };
   AccountsByListener accounts;
   for (const auto& [name, listener] : options.security.listeners) {
     if (!listener.sasl.has_value()) continue;
-    auto of_listener = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, salt_key);
+    auto of_listener = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, cluster.ToString());
     if (access != nullptr) of_listener->on_node_refused = std::bind_front(&AccessControl::OnNodeRefused, access, name);
     accounts[name] = std::move(of_listener);
   }

@@ -7,17 +7,21 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/null_argument.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "controller/admin_decisions.h"
 #include "metadata/image_state.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "security/scram.h"
+#include "storage/layout.h"
 
 namespace quorate::node {
 namespace {
 
+constexpr char kListedUsersKey[] = "quorate.sasl.scram.listed.users";
 constexpr absl::string_view kListedUsersName = "scram-listed";
 constexpr absl::Duration kListedUsersTimeout = absl::Seconds(30);
 
@@ -50,15 +54,10 @@ bool HasPasswordWithLineEnd(const ScramCredential& stored, ScramMechanism mechan
   return !ends_with("") && std::ranges::any_of(std::array{"\n", "\r\n", "\r"}, ends_with);
 }
 
-// Nodes that create a user at the same time must agree on its salt.
-ScramCredential FormOfNewUser(const ClusterId& cluster, const ListedUsers::Key& key) {
-  return security::MakeDecoy(cluster.ToString(), static_cast<SaslMechanism>(key.second), key.first, {});
-}
-
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<ListedUsers>> ListedUsers::Open(const NodeOptions& options, Parts parts) {
-  const auto list = options.properties.find("quorate.sasl.scram.listed.users");
+  const auto list = options.properties.find(kListedUsersKey);
   if (list == options.properties.end() || parts.directory.empty()) return std::shared_ptr<ListedUsers>();
   const absl::StatusOr<MetadataImagePtr> notes = ReadUsersFile(parts.files, parts.directory, kListedUsersName);
   if (!notes.ok()) return notes.status();
@@ -75,28 +74,21 @@ absl::StatusOr<std::shared_ptr<ListedUsers>> ListedUsers::Open(const NodeOptions
       const Key key(name, mechanism);
       Entry& entry = users->entries_[key];
       entry.password = password;
-      entry.wanted = WithPassword(entry.noted.value_or(FormOfNewUser(users->parts_.cluster, key)), mechanism, password);
+      entry.wanted =
+          WithPassword(entry.noted.value_or(DerivedForm(users->parts_.cluster, mechanism, name)), mechanism, password);
       // A name that SCRAM can't have is only a PLAIN account.
       if (password.empty() || !controller::CheckScramChange({name, mechanism, entry.wanted}).ok())
         users->entries_.erase(key);
     }
   }
+  // The directory may have been formatted without the list, or by an earlier release.
   if (!users->has_notes_) {
-    if (absl::Status noted = users->NoteFormattedUsers(); !noted.ok()) return noted;
+    absl::Status noted =
+        NoteListedUsers(users->parts_.files, users->parts_.directory, options, users->parts_.formatted);
+    if (!noted.ok()) return noted;
   }
   if (users->entries_.empty()) users.reset();
   return users;
-}
-
-// A first start may find no quorum. The formatted users still enter the cluster later, whatever the list says by then.
-absl::Status ListedUsers::NoteFormattedUsers() const {
-  std::vector<ScramUser> notes = parts_.formatted;
-  std::erase_if(notes, [&](const ScramUser& user) {
-    const auto found = entries_.find({user.name, user.mechanism});
-    return found == entries_.end() ||
-           user.credential != WithPassword(user.credential, user.mechanism, found->second.password);
-  });
-  return notes.empty() ? absl::OkStatus() : WriteUsersFile(parts_.files, parts_.directory, kListedUsersName, notes);
 }
 
 std::optional<ScramCredential> ListedUsers::InForce(const Key& key, const ScramCredential& stored) const {
@@ -104,7 +96,8 @@ std::optional<ScramCredential> ListedUsers::InForce(const Key& key, const ScramC
   if (is_done_.load() || found == entries_.end()) return stored;
   const Entry& entry = found->second;
   if (!entry.noted.has_value() || entry.noted == entry.wanted) return stored;
-  const bool is_from_list = stored.salt == entry.noted->salt || stored.salt == FormOfNewUser(parts_.cluster, key).salt;
+  const bool is_from_list =
+      stored.salt == entry.noted->salt || stored.salt == DerivedForm(parts_.cluster, key.second, key.first).salt;
   return is_from_list ? entry.wanted : stored;
 }
 
@@ -197,3 +190,24 @@ absl::Status FollowListedUsers(Node* node, const NodeOptions& options, const Nod
 }
 
 }  // namespace quorate::node
+
+namespace quorate {
+
+// The formatted users enter the cluster when it is founded, whatever the list says by then.
+absl::Status NoteListedUsers(FileSystem* files, const std::string& path, const NodeOptions& options,
+                             const std::vector<ScramUser>& users) {
+  if (files == nullptr) return NullArgument("the file system");
+  const auto list = options.properties.find(node::kListedUsersKey);
+  std::map<std::string, std::string> passwords;
+  if (list != options.properties.end()) passwords = node::ListedPasswords(list->second, options);
+  std::vector<ScramUser> notes = users;
+  std::erase_if(notes, [&](const ScramUser& user) {
+    const std::string& password = passwords[user.name];
+    return password.empty() || user.credential != node::WithPassword(user.credential, user.mechanism, password);
+  });
+  if (!notes.empty()) return node::WriteUsersFile(files, path, node::kListedUsersName, notes);
+  // An interrupted format may have left notes.
+  return node::RemoveUsersFile(files, storage::JoinPath(path, node::kListedUsersName));
+}
+
+}  // namespace quorate

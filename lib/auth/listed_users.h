@@ -65,7 +65,6 @@ class ListedUsers final : public MetadataPublisher, public std::enable_shared_fr
     std::optional<ScramCredential> wanted = {};  // with the noted salt, if there is one
   };
 
-  [[nodiscard]] absl::Status NoteFormattedUsers() const;
   void Advance();
   [[nodiscard]] controller::AlterScramUsersRequest NextChanges(const MetadataImage& image) const;
   void OnAltered(const absl::StatusOr<controller::AlterScramUsersResponse>& response);

@@ -17,6 +17,7 @@
 #include "metadata/image_builder.h"
 #include "metadata/record_codec.h"
 #include "quorate/limits.h"
+#include "quorate/security.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 #include "storage/directory_hold.h"
@@ -30,6 +31,8 @@ constexpr absl::string_view kScramUsersMagic = "QSCRAM01";
 constexpr uint32_t kUserRecordBytesMax = 8192;
 // The users passed to `storage format` must fit into the first batch of the cluster's metadata log.
 constexpr size_t kFormattedUsersMax = 1000;
+// A login waits while the salts are derived. So a larger table is simply taken to have a derived one.
+constexpr size_t kDerivedSaltsCheckedMax = 2000;
 
 // Returns the header of the users file. The file holds the users as of the metadata log offset `end`. `storage format`
 // writes the file with offset 0.
@@ -44,11 +47,6 @@ void AppendUser(const ScramUser& user, std::string* bytes) {
       metadata::EncodeRecord(metadata::ScramCredentialRecord{user.name, user.mechanism, user.credential});
   AppendLittleEndian(static_cast<uint32_t>(record.size()), bytes);
   bytes->append(record);
-}
-
-absl::Status RemoveUsersFile(FileSystem* files, const std::string& path) {
-  const absl::StatusOr<bool> exists = files->Exists(path);
-  return exists.ok() && *exists ? files->Remove(path) : exists.status();
 }
 
 absl::Status ReplaceUsersFile(FileSystem* files, const std::string& directory, std::string bytes,
@@ -109,6 +107,15 @@ absl::Status WriteUsersFile(FileSystem* files, const std::string& directory, abs
   return ReplaceUsersFile(files, directory, std::move(bytes), name);
 }
 
+absl::Status RemoveUsersFile(FileSystem* files, const std::string& path) {
+  const absl::StatusOr<bool> exists = files->Exists(path);
+  return exists.ok() && *exists ? files->Remove(path) : exists.status();
+}
+
+ScramCredential DerivedForm(const ClusterId& cluster, ScramMechanism mechanism, absl::string_view name) {
+  return security::MakeDecoy(cluster.ToString(), static_cast<SaslMechanism>(mechanism), name, {});
+}
+
 ScramUsers::ScramUsers(FileSystem* files, std::string directory, std::shared_ptr<LogSink> log_sink)
     : files_(files), directory_(std::move(directory)), log_sink_(std::move(log_sink)) {}
 
@@ -127,6 +134,7 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
     users->formatted_.push_back(user);
     return true;
   });
+  users->first_decoy_key_ = RandomSecret();
   return users;
 }
 
@@ -149,19 +157,40 @@ std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, Scra
   return listed_->InForce({std::string(name), mechanism}, *credential);
 }
 
-std::set<security::CredentialForm> ScramUsers::Forms(const MetadataImage& image, ScramMechanism mechanism) {
+ScramCredential ScramUsers::Decoy(const MetadataImage& image, const ClusterId& cluster, ScramMechanism mechanism,
+                                  absl::string_view name) {
   const metadata::Ref<metadata::ScramTable>& table = CurrentUsers(image);
-  const MutexLock lock(forms_mutex_);
-  if (table.get() != surveyed_.get()) {
-    std::map<ScramMechanism, std::set<security::CredentialForm>> forms;
-    table->ForEach([&](const ScramUser& user) {
-      forms[user.mechanism].insert(security::FormOf(user.credential));
-      return true;
-    });
-    forms_ = std::move(forms);
-    surveyed_ = table;
+  std::string key;
+  Salts salts;
+  {
+    const MutexLock lock(decoy_mutex_);
+    if (table.get() != surveyed_.get()) {
+      std::map<ScramMechanism, Salts> found;
+      table->ForEach([&](const ScramUser& user) {
+        Salts& of_mechanism = found[user.mechanism];
+        of_mechanism.forms.insert(security::FormOf(user.credential));
+        of_mechanism.has_derived = of_mechanism.has_derived || table->size() > kDerivedSaltsCheckedMax ||
+                                   user.credential.salt == DerivedForm(cluster, user.mechanism, user.name).salt;
+        return true;
+      });
+      salts_ = std::move(found);
+      surveyed_ = table;
+    }
+    salts = salts_[mechanism];
+    if (!history_.is_zero()) key = history_.ToString();
   }
-  return forms_[mechanism];
+  // A new node's real salts are its own too. Only adapters without a history are left with the cluster id.
+  if (key.empty()) key = first_decoy_key_.empty() || caught_up_.load() ? cluster.ToString() : first_decoy_key_;
+  const auto sasl = static_cast<SaslMechanism>(mechanism);
+  // Anybody can recognize a derived salt. So if a user has one, half of the unknown names get one too.
+  if (salts.has_derived && security::MakeDecoy(key + ",lot", sasl, name, {}).salt.back() % 2 == 0)
+    return DerivedForm(cluster, mechanism, name);
+  return security::MakeDecoy(key, sasl, name, salts.forms);
+}
+
+void ScramUsers::SetHistory(const HistoryId& history) {
+  const MutexLock lock(decoy_mutex_);
+  history_ = history;
 }
 
 bool ScramUsers::BeginsPublishing(const MetadataImage& image) {

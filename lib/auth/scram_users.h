@@ -9,8 +9,8 @@
 //
 // The file doesn't exist if the cluster never had a SCRAM user. docs/internals/formats/records.md describes its format.
 //
-// Find and Forms are thread-safe and read no file. OnMetadata runs on the thread that calls all MetadataPublishers, and
-// writes the file there. A burst of changes arrives as one call, so it causes only one write.
+// Find, Decoy and SetHistory are thread-safe and read no file. OnMetadata runs on the thread that calls all
+// MetadataPublishers, and writes the file there. A burst of changes arrives as one call, so it causes only one write.
 #ifndef QUORATE_AUTH_SCRAM_USERS_H_
 #define QUORATE_AUTH_SCRAM_USERS_H_
 
@@ -28,6 +28,7 @@
 #include "base/mutex.h"
 #include "metadata/security_sections.h"
 #include "quorate/file_system.h"
+#include "quorate/history.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 #include "quorate/scram.h"
@@ -41,10 +42,15 @@ class ListedUsers;
 // users that were passed to `storage format`.
 bool HasFirstBatch(const MetadataImage& image);
 
-// Both handle a file in the format of `scram-users`, and block. A missing file reads as null.
+// These handle a file in the format of `scram-users`, and block. A missing file reads as null.
 absl::StatusOr<MetadataImagePtr> ReadUsersFile(FileSystem* files, const std::string& directory, absl::string_view name);
 absl::Status WriteUsersFile(FileSystem* files, const std::string& directory, absl::string_view name,
                             const std::vector<ScramUser>& users);
+absl::Status RemoveUsersFile(FileSystem* files, const std::string& path);
+
+// Returns the salt and iterations of a user that nodes create by themselves. Several may do that at the same time, so
+// they must agree.
+ScramCredential DerivedForm(const ClusterId& cluster, ScramMechanism mechanism, absl::string_view name);
 
 class ScramUsers final : public MetadataPublisher {
  public:
@@ -61,8 +67,12 @@ class ScramUsers final : public MetadataPublisher {
   // `image` must be the node's newest metadata image.
   [[nodiscard]] std::optional<ScramCredential> Find(const MetadataImage& image, ScramMechanism mechanism,
                                                     absl::string_view name) const;
-  // Returns the forms of the credentials that Find can return. The first call after a change visits every user.
-  [[nodiscard]] std::set<security::CredentialForm> Forms(const MetadataImage& image, ScramMechanism mechanism);
+  // Returns a credential that no password matches, and that looks like those of Find. Its secret is the quorum's
+  // history id, which is random, the same on all nodes, and never sent to a client. The first call after a change
+  // visits every user.
+  [[nodiscard]] ScramCredential Decoy(const MetadataImage& image, const ClusterId& cluster, ScramMechanism mechanism,
+                                      absl::string_view name);
+  void SetHistory(const HistoryId& history);
   // The users that `storage format --add-scram` wrote to the file. The list is empty if the node has since rewritten
   // the file with the users from the metadata log.
   [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
@@ -75,6 +85,11 @@ class ScramUsers final : public MetadataPublisher {
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;
 
  private:
+  struct Salts {
+    std::set<security::CredentialForm> forms;
+    bool has_derived = false;  // see DerivedForm
+  };
+
   [[nodiscard]] const metadata::Ref<metadata::ScramTable>& CurrentUsers(const MetadataImage& image) const;
 
   FileSystem* const files_;
@@ -82,13 +97,15 @@ class ScramUsers final : public MetadataPublisher {
   const std::shared_ptr<LogSink> log_sink_;
   MetadataImagePtr stored_;  // the users that Open read from the file; null if there was no file
   std::vector<ScramUser> formatted_;
+  std::string first_decoy_key_;  // random, if there are formatted users
   std::shared_ptr<const ListedUsers> listed_;
   std::atomic<bool> caught_up_{false};
   bool is_publisher_ = false;  // used on the strand only
 
-  Mutex forms_mutex_;
-  metadata::Ref<metadata::ScramTable> surveyed_ QUORATE_GUARDED_BY(forms_mutex_);  // the table that forms_ describes
-  std::map<ScramMechanism, std::set<security::CredentialForm>> forms_ QUORATE_GUARDED_BY(forms_mutex_);
+  Mutex decoy_mutex_;
+  HistoryId history_ QUORATE_GUARDED_BY(decoy_mutex_);
+  metadata::Ref<metadata::ScramTable> surveyed_ QUORATE_GUARDED_BY(decoy_mutex_);  // the table that salts_ describes
+  std::map<ScramMechanism, Salts> salts_ QUORATE_GUARDED_BY(decoy_mutex_);
 
   // Used on the publishers' thread only.
   metadata::Ref<metadata::ScramTable> written_;

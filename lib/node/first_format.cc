@@ -95,9 +95,9 @@ absl::Status FormatIfEmpty(const NodeOptions& options, const NodeDependencies& d
       identity.initial_voters = {FoundingVoter(options, identity.directory_id, dependencies.network.get())};
     }
     if (path == *metadata) {
-      if (absl::Status stored = FormatScramUsers(files, path, options.format_if_empty->scram_users); !stored.ok()) {
-        return stored;
-      }
+      absl::Status stored = FormatScramUsers(files, path, options.format_if_empty->scram_users);
+      if (stored.ok()) stored = NoteListedUsers(files, path, options, options.format_if_empty->scram_users);
+      if (!stored.ok()) return stored;
     }
     if (absl::Status status = FormatDirectory(files, path, identity, cluster_name); !status.ok()) return status;
   }

@@ -437,6 +437,7 @@ void NodeImpl::OnLeadership(const Leadership& leadership) {
 }
 
 void NodeImpl::OnHistory(const raft::HistoryStatus& history) {
+  scram_users_->SetHistory(history.id);
   status_.Update([&](NodeStatus& status) {
     // A broker serves without its vote. The health rule controller_not_voting reports it.
     status.quorum_problem = history.removed && options_.is_broker ? "" : history.not_ready;

@@ -1,18 +1,22 @@
-"""Tests that SCRAM credentials follow the edits of KAFKA_CLIENT_USERS.
+"""Tests that SCRAM credentials follow the edits of KAFKA_CLIENT_USERS, and that no login reveals who exists.
 
     client_users.py PROGRAM
 """
 
 import base64
 import hashlib
+import re
+import socket
 import subprocess
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from bare_calls import connect
 from nodes import TIMEOUT_S, Nodes, free_ports, require, wait_until
-from start import PROGRAM, READY, await_line, running
+from start import PROGRAM, READY, await_line, refusal, running
+from tokens import exchange
 
 SCRAM = ("SCRAM-SHA-256", "SCRAM-SHA-512")
 
@@ -53,6 +57,17 @@ class Node:
                 [PROGRAM, "topics", "--list", "--bootstrap-server", self.outer, "--command-config", client],
                 capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
             require((result.returncode == 0) == admitted, f"{name}/{password} with {mechanism}: {result}")
+
+    def salts(self, names: list[str]) -> list[bytes]:
+        """Returns what the first step of a login reveals of each name."""
+        found = []
+        for name in names:
+            message = f"n,,n={name},r=nonce".encode()
+            with connect(int(self.outer.partition(":")[2])) as connection, connection.makefile("rwb") as stream:
+                exchange(stream, 17, b"\0\15SCRAM-SHA-256")
+                (salt,) = re.findall(b",s=([^,]+),i=", exchange(stream, 36, len(message).to_bytes(4) + message))
+                found.append(salt)
+        return found
 
     def configs(self, *arguments: str) -> str:
         return Nodes.run(PROGRAM, "configs", "--bootstrap-server", self.inner, *arguments)
@@ -132,9 +147,46 @@ def check_edit_before_the_quorum(folder: Path) -> None:
         node.expect("app", "a", admitted=True)
 
 
+def check_edit_after_the_format(folder: Path) -> None:
+    node = Node(folder / "formatted")
+    Nodes.run("env", *map("=".join, node.variables.items()), "KAFKA_CLIENT_USERS=app,sample",
+              "KAFKA_CLIENT_PASSWORDS=a,b", PROGRAM, "storage", "format", "--env", "-tshop",
+              "--add-scram=SCRAM-SHA-256=[name=own,password=c]", "--add-scram=SCRAM-SHA-512=[name=own,password=c]")
+    with node.serving("app", "new"):
+        for name, password, admitted in (("sample", "b", False), ("app", "a", False), ("app", "new", True),
+                                         ("own", "c", True)):
+            node.expect(name, password, admitted=admitted)
+
+
+def check_edit_after_a_failed_start(folder: Path) -> None:
+    """The first start formats the users, and then finds its port taken."""
+    node = Node(folder / "failed")
+    with socket.create_server(("127.0.0.1", int(node.outer.partition(":")[2]))):
+        refusal("server", "--env", KAFKA_CLIENT_USERS="app,sample", KAFKA_CLIENT_PASSWORDS="a,b", **node.variables)
+    with node.serving("app", "a"):
+        node.expect("sample", "b", admitted=False)
+
+
+def check_decoys(folder: Path) -> None:
+    """Whoever runs a twin, which has the same cluster id, learns nothing by comparing its salts."""
+    node, twin = Node(folder / "real"), Node(folder / "twin")
+    broker = Node(folder / "broker", node)
+    names = [f"nobody-{number}" for number in range(40)]
+    with node.serving("app", "a"), broker.serving("app", "a"), twin.serving("app", "b"):
+        decoys = node.salts(names)
+        require(not set(decoys) & set(twin.salts(names)), "the cluster id reveals the unknown users")
+        require(broker.salts(names) == decoys, "the nodes of one cluster differ")
+    with node.serving("app", "a"):
+        require(node.salts(names) == decoys, "a restart changes the decoys")
+    with node.serving("app,added", "a,c"), twin.serving("app,added", "b,c"):
+        require(node.salts(["added"]) == twin.salts(["added"]), "nodes may disagree on an added user's salt")
+        require(bool(set(node.salts(names)) & set(twin.salts(names))), "the cluster id reveals the added users")
+
+
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="quorate-users-") as directory:
         for check in (check_edits, check_rolling_restart, check_line_ends, check_stored_line_end,
-                      check_edit_before_the_quorum):
+                      check_edit_before_the_quorum, check_edit_after_the_format, check_edit_after_a_failed_start,
+                      check_decoys):
             check(Path(directory))
             print(f"{check.__name__} passed")

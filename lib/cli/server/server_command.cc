@@ -427,7 +427,9 @@ absl::Status PrepareFormat(const KafkaVariables& variables, const ImageUsers& us
   const absl::StatusOr<std::vector<DirectoryPlan>> plans = PlanFormat(format, *options, context.random);
   if (!plans.ok()) return plans.status();
   if (const std::vector<ScramUser>& scram = options->format_if_empty->scram_users; !scram.empty()) {
-    if (absl::Status stored = FormatScramUsers(context.files, plans->front().path, scram); !stored.ok()) return stored;
+    absl::Status stored = FormatScramUsers(context.files, plans->front().path, scram);
+    if (stored.ok()) stored = NoteListedUsers(context.files, plans->front().path, *options, scram);
+    if (!stored.ok()) return stored;
   }
   // Only the metadata directory holds the voters. The node formats the others.
   return FormatDirectory(context.files, plans->front().path, plans->front().identity, cluster);

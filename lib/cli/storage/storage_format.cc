@@ -232,7 +232,8 @@ absl::Status AddScramUsers(const FormatArgs& args, const NodeConfig& config, con
     const absl::StatusOr<std::vector<ScramUser>> listed = ScramUsersOf(config.users, config.options, context.random);
     if (!listed.ok()) return listed.status();
     users.insert(users.end(), listed->begin(), listed->end());
-    return FormatScramUsers(context.files, config.options.metadata_dir(), users);
+    const absl::Status stored = FormatScramUsers(context.files, config.options.metadata_dir(), users);
+    return stored.ok() ? NoteListedUsers(context.files, config.options.metadata_dir(), config.options, users) : stored;
   }
   if (!users.empty()) Warn(context, kScramUsersIgnored);
   return absl::OkStatus();
