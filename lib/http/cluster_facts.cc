@@ -81,9 +81,11 @@ void CheckVoters(const QuorumDescription& quorum, Problems* problems) {
           absl::StrCat("If this persists, remove the voter with the directory id ", voter.key.directory.ToString(),
                        " and add the node again (quorate metadata-quorum)")));
     } else if (is_silent) {
-      problems->push_back(
-          MakeProblem("voter_lost", absl::StrCat(name, " doesn't fetch from the leader, node ", quorum.leader.value()),
-                      RemedyForLostController(voter.key)));
+      const std::string address = voter.endpoints.empty() ? "" : "; it advertises " + voter.endpoints.front().Address();
+      problems->push_back(MakeProblem(
+          "voter_lost",
+          absl::StrCat(name, " doesn't fetch from the leader, node ", quorum.leader.value(), ReadableText(address)),
+          RemedyForLostController(voter.key)));
     } else if (voter.log_end < quorum.high_watermark && LeadersNow(quorum) - voter.last_caught_up > kVoterBehind) {
       problems->push_back(MakeProblem(
           "voter_lost", absl::StrCat(name, " is ", quorum.high_watermark - voter.log_end, " records behind"),

@@ -100,7 +100,7 @@ std::vector<Endpoint> node::EndpointChoices(const NodeOptions& options, const No
     named.host = network.HostName();
     if (std::ranges::count(options.advertised_listeners, named.listener, &Endpoint::listener) > 0)
       named.port = ports.advertised[i].port;
-    if (named != ports.advertised[i] && !IsOnThisMachine(ports.advertised[i])) choices.push_back(named);
+    if (named != ports.advertised[i]) choices.push_back(named);
   }
   return choices;
 }

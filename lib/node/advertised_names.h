@@ -16,8 +16,8 @@
 
 namespace quorate::node {
 
-// The controller's endpoints for quorum/own_endpoints.h. A listed address that isn't one of this machine's is either
-// forwarded or outdated, so the host name follows it as an alternative. Blocks while it resolves that address.
+// The controller's endpoints for quorum/own_endpoints.h. Where a listed address has replaced the host name, that name
+// follows as an alternative.
 std::vector<Endpoint> EndpointChoices(const NodeOptions& options, const NodePorts& ports, NodeNetwork& network);
 
 // Kafka advertises the canonical name. quorate keeps the host name, because certificates may have only that one.

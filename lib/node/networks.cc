@@ -14,11 +14,13 @@
 #include "base/null_argument.h"
 #include "base/recent_problems.h"
 #include "base/recognizable.h"
+#include "net/accept_loop.h"
 #include "net/descriptor_budget.h"
 #include "net/tls_context.h"
 #include "node/node_ports.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
+#include "transport/detours.h"
 #include "transport/tcp_listener.h"
 #include "transport/tcp_rpc_client.h"
 
@@ -148,15 +150,17 @@ class ByControllerListener {
 
 class ControllerRpcClient final : public RpcClient {
  public:
-  explicit ControllerRpcClient(ByControllerListener<std::unique_ptr<RpcClient>> clients)
-      : clients_(std::move(clients)) {}
+  ControllerRpcClient(ByControllerListener<std::unique_ptr<RpcClient>> clients,
+                      std::shared_ptr<const transport::Detours> detours)
+      : clients_(std::move(clients)), detours_(std::move(detours)) {}
   void Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
             absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) override {
-    clients_.Of(to)->Call(to, method, std::move(payload), timeout, std::move(done));
+    clients_.Of(to)->Call(detours_->WayTo(to), method, std::move(payload), timeout, std::move(done));
   }
 
  private:
   const ByControllerListener<std::unique_ptr<RpcClient>> clients_;
+  const std::shared_ptr<const transport::Detours> detours_;
 };
 
 // Real sockets with one node's settings.
@@ -186,6 +190,7 @@ class ConfiguredNodeNetwork final : public SocketNodeNetwork {
     for (const auto& [name, dial] : security_.all()) {
       if (dial.tls != nullptr) parts.options.problem.Update(dial.tls->status());
     }
+    parts.options.detours = detours_;
     parts.doors = doors_;
     if (grpc_ != nullptr) parts.opener = grpc_->opener(security_of);
     if (use_tcp_) parts.fallback = std::exchange(parts.opener, transport::NewTcpStreamOpener(security_of));
@@ -202,13 +207,14 @@ class ConfiguredNodeNetwork final : public SocketNodeNetwork {
       if (!client.ok()) return nullptr;
       clients.Add(name, *std::move(client));
     }
-    return std::make_unique<ControllerRpcClient>(std::move(clients));
+    return std::make_unique<ControllerRpcClient>(std::move(clients), detours_);
   }
 
  private:
   const bool use_tcp_;
   const PeerAuthorizer authorize_peer_;
   const std::vector<std::shared_ptr<transport::PeerDoor>> doors_;
+  const std::shared_ptr<transport::Detours> detours_ = std::make_shared<transport::Detours>();
   ByControllerListener<transport::DialSecurity> security_;
 };
 

@@ -1,8 +1,8 @@
 // File: quorum/own_endpoints.h
 //
-// Chooses the endpoints that a controller advertises, once its stores are open. A node that doubts its listed address
-// (node/advertised_names.h) names a listener twice. The second endpoint counts if the voter set already has its host,
-// because the peers then use that one today.
+// Chooses the endpoints that a controller advertises, once its stores are open. A node names a listener twice if it can
+// use its listed address or its host name (node/advertised_names.h). The second endpoint counts if the voter set
+// already has its host, because some brokers or tools may reach only that one.
 //
 // The function keeps no state, so any thread may call it.
 #ifndef QUORATE_QUORUM_OWN_ENDPOINTS_H_

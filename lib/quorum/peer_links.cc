@@ -118,7 +118,8 @@ void PeerLinks::OnPeerDisconnected(NodeId peer) {
 }
 
 void PeerLinks::LogPeer(absl::string_view event, NodeId peer, absl::string_view lasts) const {
-  if (!context_.dependencies.log_sink->Enabled(LogLevel::kInfo)) return;
+  // A negative id stands for an address, which the transport logs.
+  if (peer.value() < 0 || !context_.dependencies.log_sink->Enabled(LogLevel::kInfo)) return;
   context_.Log(LogLevel::kInfo, "quorum", absl::StrCat("event=", event, " peer=", peer.value(), lasts));
 }
 

@@ -22,6 +22,8 @@
 
 namespace quorate::transport {
 
+class Detours;
+
 // The fields that GrpcTransportOptions and TcpTransportOptions share.
 struct HubOptions {
   absl::Duration reconnect_backoff_min = {};
@@ -29,8 +31,9 @@ struct HubOptions {
   absl::Duration connect_timeout = {};
   std::shared_ptr<LogSink> log_sink = {};
   PeerAuthorizer authorize_peer = {};
-  absl::Status problem = {};             // set if the options are invalid; the transport's Start returns it
-  ExecutorFactory* executors = nullptr;  // may be null
+  absl::Status problem = {};              // set if the options are invalid; the transport's Start returns it
+  ExecutorFactory* executors = nullptr;   // may be null
+  std::shared_ptr<Detours> detours = {};  // may be null; the dialer keeps it current
 };
 
 template <typename Options>

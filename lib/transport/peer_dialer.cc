@@ -19,6 +19,7 @@
 #include "base/voter_check.h"
 #include "net/monotonic.h"
 #include "quorate/status.h"
+#include "transport/detours.h"
 #include "transport/peer_stream.h"
 
 namespace quorate::transport {
@@ -48,6 +49,9 @@ bool IsRefusal(const absl::Status& status) {
   return reason == Reason::kWrongCluster || reason == Reason::kWrongReplica || reason == Reason::kInvalidArgument ||
          reason == Reason::kUnsupportedVersion || reason == Reason::kRefused;
 }
+
+// The core gives a negative id to an address whose node it doesn't know.
+std::string ShownPeer(NodeId peer) { return peer.value() < 0 ? "unknown" : absl::StrCat(peer.value()); }
 
 }  // namespace
 
@@ -95,6 +99,7 @@ void PeerDialer::ForgetPeer(NodeId peer) {
     if (it == links_.end()) return;
     old = std::move(it->second.stream);
     links_.erase(it);
+    Wake();  // for UpdateDetours
   }
   if (old != nullptr) old->Cancel();
 }
@@ -327,8 +332,11 @@ PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
 // stream only if that attempt fails. Borrowing at once would be premature: if the peer has died, all streams to it are
 // about to break.
 void PeerDialer::UpdateDetours() {
+  std::vector<Detours::Detour> detours;
   for (auto& [id, link] : links_) {
-    const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;
+    const Link* const way = id > kNoNode && !link.up && link.unreachable ? FindDetour(id) : nullptr;
+    const bool wanted = way != nullptr;
+    if (wanted) detours.push_back({link.endpoint, way->endpoint});
     if (wanted == link.detour) continue;
     link.detour = wanted;
     if (wanted) {
@@ -338,6 +346,7 @@ void PeerDialer::UpdateDetours() {
       ReportLost(id, &link);
     }
   }
+  if (context_.options.detours != nullptr) context_.options.detours->Replace(std::move(detours));
 }
 
 bool PeerDialer::ReportLost(NodeId peer, Link* link) {
@@ -370,7 +379,7 @@ void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::S
   context_.LogThrottled(
       was_up || IsRefusal(why) ? LogLevel::kWarning : LogLevel::kInfo,
       absl::StrCat("out ", peer.value(), " ", was_up, IsRefusal(why)),
-      absl::StrCat("event=", was_up ? "peer_disconnected" : "peer_unreachable", " peer=", peer.value(),
+      absl::StrCat("event=", was_up ? "peer_disconnected" : "peer_unreachable", " peer=", ShownPeer(peer),
                    " address=", endpoint.Address(), " reason=\"", absl::CHexEscape(why.message()), "\""));
 }
 
@@ -396,7 +405,7 @@ void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) 
   DeliverReports();
   if (context_.options.log_sink->Enabled(LogLevel::kInfo)) {
     context_.options.log_sink->Write(LogLevel::kInfo, "transport",
-                                     absl::StrCat("event=peer_connected peer=", stream->peer().value(), " address=",
+                                     absl::StrCat("event=peer_connected peer=", ShownPeer(remote.id), " address=",
                                                   stream->endpoint().Address(), " replica=", remote.ToString()));
   }
   if (stream->endpoint().host != stream->address()) names_->Prefer(stream->endpoint().host, stream->address());

@@ -51,6 +51,7 @@ struct FakeCluster {
   std::vector<TransactionDescription> transactions;
   std::vector<ProducerDescription> producers;  // of every partition
   std::string offline_topic;                   // DescribeProducers fails for its partitions
+  bool keeps_leader = false;                   // TransferLeadership succeeds without effect
 };
 
 class FakeAdmin final : public AdminClient {
@@ -283,7 +284,7 @@ class FakeAdmin final : public AdminClient {
     return Change(options);
   }
   absl::Status TransferLeadership(std::optional<NodeId> to, const QuorumChangeOptions& options) override {
-    if (to) cluster_->quorum.leader = *to;
+    if (to && !cluster_->keeps_leader) cluster_->quorum.leader = *to;
     return Change(options);
   }
 

@@ -178,6 +178,10 @@ TEST_CASE("transfer-leadership says who leads now", "[cli]") {
   CHECK(Quorum(&cluster, {"transfer-leadership", "--to", "2"}).out == "Controller 2 leads epoch 7\n");
   const Json json = Json::parse(Quorum(&cluster, {"transfer-leadership", "--to", "2", "--output", "json"}).out);
   CHECK(json["leaderId"] == 2);
+  cluster.keeps_leader = true;
+  cluster.quorum.voters.emplace_back().key.id = NodeId(3);
+  cluster.quorum.voters.back().endpoints = {{"CONTROLLER", "three", 9093}};
+  CHECK_THAT(Quorum(&cluster, {"transfer-leadership", "--to", "3"}).err, Contains("others reach it at three:9093"));
   cluster.refusal = MakeError(Reason::kNotCaughtUp, Outcome::kNotApplied, "node 3 is behind");
   const CommandResult refused = Quorum(&cluster, {"transfer-leadership", "--to", "3"});
   CHECK(refused.exit_code == 1);

@@ -144,6 +144,8 @@ TEST_CASE("A voter's last fetch time is compared with the leader's clock, not th
   CHECK(FindProblems(facts).at(0).message == "voter 2 is 40 records behind");
   quorum.voters[1].last_fetch = absl::InfinitePast();
   CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 doesn't fetch"));
+  quorum.voters[1].endpoints = {{"CONTROLLER", "two", 9093}};
+  CHECK(absl::EndsWith(FindProblems(facts).at(0).message, "it advertises two:9093"));
   quorum.observers = {replica(2, 22, now)};
   CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 runs on a new directory"));
   // Node 2 has a new directory id, so it now fetches as an observer. Voter 2 (the old directory id) counts as lost,

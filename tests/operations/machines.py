@@ -141,27 +141,45 @@ def founder_moves() -> None:
             nodes.await_voters([*LISTED[:2], f"{host}:9095"])
 
 
-def stored_names_heal() -> None:
+def stored_names_unknown() -> None:
+    """No other machine resolves what a controller advertises, so each calls the address in its own file."""
     with three_nodes(PROGRAM, {}, Machines) as nodes:
         nodes.store_names()
         nodes.known = ""
         nodes.start(*IDS)
-        nodes.let_each_lead()
+        nodes.let_each_lead(NAMED)
+        require(not nodes.any_log_has(" peer=-"), "a log has a negative id")
+
+
+def broker_on_other_network() -> None:
+    """The broker has no route to the address that the controller lists and advertises."""
+    with three_nodes(PROGRAM, {"controller.quorum.voters": "1@10.251.0.1:9093"}, Machines) as nodes:
+        nodes.run(*nodes.on(1), "ip", "address", "replace", "10.251.0.1/32", "dev", "lo")
+        nodes.share_names()
+        for node in (2, 3):
+            nodes.settings[node] |= {"process.roles": "broker", "listeners": "PLAINTEXT://:9092"}
+        nodes.settings[2] |= {"controller.quorum.voters": f"1@{NAMED[0]}"}
+        nodes.settings[3] |= {"controller.quorum.voters": "", "controller.quorum.bootstrap.servers": NAMED[0]}
+        nodes.format(*IDS)
+        nodes.start(*IDS)
+        nodes.await_voters(["10.251.0.1:9093"])
+        require(nodes.serves_as_leader(1), "the controller doesn't lead")
 
 
 def outdated_entry() -> None:
+    """The stored names stay, whether or not a node's entry leads to its machine."""
     with three_nodes(PROGRAM, {}, Machines) as nodes:
         nodes.store_names()
         nodes.places[3] = SPARE
         nodes.share_names()
         nodes.start(*IDS)
-        nodes.let_each_lead([*LISTED[:2], NAMED[2]])
+        nodes.let_each_lead(NAMED)
 
 
 def certificates_for_names() -> None:
     """Only the first node's listed address is in the certificate."""
     with three_nodes(PROGRAM, {}, Machines) as nodes:
-        nodes.store_names()
+        nodes.share_names()
         key, certificate = nodes.folder / "key.pem", nodes.folder / "certificate.pem"
         nodes.run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=node", "-addext",
                   f"subjectAltName=IP:{HOSTS[1]},DNS:machine-1,DNS:machine-2,DNS:machine-3",
@@ -171,6 +189,7 @@ def certificates_for_names() -> None:
             nodes.settings[node] |= {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL",
                                      "ssl.keystore.type": "PEM", "ssl.keystore.location": key,
                                      "ssl.truststore.type": "PEM", "ssl.truststore.location": certificate}
+        nodes.format(*IDS)
         nodes.start(*IDS)
         nodes.let_each_lead([LISTED[0], *NAMED[1:]])
 
@@ -226,5 +245,6 @@ if __name__ == "__main__":
             sys.exit(SKIPPED)
         os.execvp(private[0], [*private, sys.executable, "-B", *sys.argv])
     make_network()
-    run_cases(static_voters, initial_controllers_on_clones, founder_loses_disk, founder_moves, stored_names_heal,
-              outdated_entry, certificates_for_names, names_that_stay, only_listener_variables)
+    run_cases(static_voters, initial_controllers_on_clones, founder_loses_disk, founder_moves, stored_names_unknown,
+              broker_on_other_network, outdated_entry, certificates_for_names, names_that_stay,
+              only_listener_variables)

@@ -188,6 +188,12 @@ int RunTransferLeadership(const ConnectionArgs& connection, const QuorumChangeAr
   }
   absl::StatusOr<QuorumDescription> quorum = connected->admin->DescribeQuorum();
   if (!quorum.ok()) return Fail(context, OfRead(quorum.status()));
+  for (const ReplicaStatus& voter : quorum->voters) {
+    if (voter.key.id != to || voter.key.id == quorum->leader || voter.endpoints.empty()) continue;
+    Warn(context, absl::StrCat("controller ", to->value(),
+                               " doesn't lead. If that happens again, check that the others reach it at ",
+                               voter.endpoints.front().Address()));
+  }
   if (args.format == OutputFormat::kJson) {
     WriteJson(*context.out, Json{{"operation", "transfer-leadership"},
                                  {"leaderId", quorum->leader.value()},
