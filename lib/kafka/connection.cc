@@ -127,6 +127,7 @@ void Connection::Start(std::shared_ptr<net::FrameStream> stream, Events events) 
   {
     const MutexLock lock(mutex_);
     stream_ = stream;
+    if (mute_timer_ != Executor::kNoTimer) stream->KeepOpenUntil(muted_until_ + state_->options.idle_max);
   }
   if (login_ != nullptr) {
     // Start the login timer on the I/O thread, because that thread also cancels the timer. The posted task runs before
@@ -158,7 +159,10 @@ void Connection::Mute(absl::Duration time) {
   muted_until_ = until;
   // The next request stays in the socket, because in held_ it would take memory from other clients for the whole time.
   // A delay that is set before Start doesn't pause reading, because the first request must identify the peer.
-  if (stream_ != nullptr) stream_->PauseUntil(until);
+  if (stream_ != nullptr) {
+    stream_->PauseUntil(until);
+    stream_->KeepOpenUntil(until + state_->options.idle_max);  // a client isn't idle while it is made to wait
+  }
   thread_->Cancel(mute_timer_);
   mute_timer_ = thread_->PostAt(until, [weak = weak_from_this(), until] {
     const std::shared_ptr<Connection> self = weak.lock();

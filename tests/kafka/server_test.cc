@@ -132,6 +132,19 @@ TEST_CASE("A throttled client's next request waits until the throttle time has p
   CHECK(net::MonotonicNow() - began >= absl::Milliseconds(200));
 }
 
+TEST_CASE("A throttled client isn't idle", "[kafka]") {
+  ApiTable table;
+  table.Serve<MetadataRequest>({.needs = kAnyone}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) {
+    const StatusDetail over{.retry_after = absl::Milliseconds(1500), .kafka_error = wire::kThrottlingQuotaExceeded};
+    std::move(reply)(MetadataResponse(), MakeError(over, "over the quota"));
+  });
+  ServerOptions options;
+  options.idle_max = absl::Seconds(1);
+  TestPort port(std::move(table), options);
+  TestClient client(port.port());
+  for (int i = 0; i < 2; ++i) CHECK(client.Ask<MetadataResponse>(MetadataRequest(), 9).throttle_time_ms == 1500);
+}
+
 TEST_CASE("Responses are sent in request order, whatever order they complete in", "[kafka]") {
   Parked parked;
   TestPort port(parked.Table());
