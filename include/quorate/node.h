@@ -103,6 +103,10 @@ std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network);
 // The same for nodes with an authorizer. Their calls come from `principal`.
 std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network, std::string principal);
 
+// Returns `sink` behind the log levels that operators set at run time. If that becomes one node's log_sink, the lines
+// that the application writes to it follow those levels too.
+std::shared_ptr<LogSink> NewAdjustableLogSink(std::shared_ptr<LogSink> sink);
+
 // What the node runs on; each may be left out. Pointers outlive the node.
 struct NodeDependencies {
   Clock* clock = nullptr;                         // null: SystemClock()

@@ -45,8 +45,8 @@ class LogLevels final : public Recognizable<LogLevels, LogSink> {
   static constexpr Rank kUnset = INT8_MAX;
   // A component that is missing here follows "root".
   static constexpr absl::string_view kLoggers[] = {
-      "root", "admin", "audit",  "broker", "controller", "groups", "health",   "journal", "kafka",    "net",
-      "node", "oauth", "quorum", "raft",   "shards",     "shares", "snapshot", "storage", "transport"};
+      "root", "admin", "audit",  "broker", "controller", "groups", "grpc",   "health",   "journal", "kafka",    "net",
+      "node", "oauth", "quorum", "raft",   "server",     "shards", "shares", "snapshot", "storage", "transport"};
 
   // Returns the number of loggers for an unknown name.
   static size_t IndexOf(absl::string_view logger);

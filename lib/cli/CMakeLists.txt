@@ -50,6 +50,10 @@ target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)
 target_link_libraries(quorate_cli
   PUBLIC quorate::node quorate::storage quorate::system
   PRIVATE CLI11::CLI11 spdlog::spdlog nlohmann_json::nlohmann_json PkgConfig::LIBRE2 gRPC::gpr quorate_build_flags)
+if(TARGET absl::log_initialize)
+  target_compile_definitions(quorate_cli PRIVATE QUORATE_CLI_HAS_ABSEIL_LOG)
+  target_link_libraries(quorate_cli PRIVATE absl::log_entry absl::log_globals absl::log_initialize absl::log_sink_registry)
+endif()
 if(RDKAFKA_FOUND)
   target_compile_definitions(quorate_cli PUBLIC QUORATE_CLI_HAS_KAFKA_CLIENT)
   target_link_libraries(quorate_cli PRIVATE PkgConfig::RDKAFKA)

@@ -39,8 +39,9 @@ struct ControllerConfig {
   int16_t bootstrap_metadata_version = kMetadataVersionMax;  // of a new cluster
   int16_t quorate_version_max = kQuorateVersionMax;          // quorate.version.max: it is raised no further
   size_t slice_records = 500;                                // of partitions, in one decision (controller/bounds.h)
-  NodeId self = kNoNode;                        // node.id: a broker in the same process is no second witness
-  std::vector<ScramUser> bootstrap_users = {};  // of a new cluster: storage format --add-scram
+  NodeId self = kNoNode;                               // node.id: a broker in the same process is no second witness
+  std::vector<ScramUser> bootstrap_users = {};         // of a new cluster: storage format --add-scram
+  std::vector<std::string> controller_listeners = {};  // controller.listener.names
   size_t acls_max = limits::kAclsMax;
   size_t scram_credentials_max = limits::kScramCredentialsMax;
   size_t quota_entities_max = limits::kQuotaEntitiesMax;

@@ -194,6 +194,31 @@ absl::Status CheckLimitKeys(const ConfigResource& resource, const ConfigMap& val
   return absl::OkStatus();
 }
 
+// Refuses a new limit for a listener that none of the resource's brokers has, because it would restrict nobody. A
+// stored one may outlive its listener.
+absl::Status CheckLimitedListeners(const ConfigResource& resource, const ConfigMap& present, const ConfigMap& values,
+                                   const ControllerConfig& config, const MetadataImage& image) {
+  if (resource.type != ConfigResourceType::kBroker) return absl::OkStatus();
+  const NodeId only = metadata::BrokerOf(resource).value_or(kNoNode);
+  for (const auto& [key, value] : values) {
+    const std::optional<config::ListenerKeyParts> parts = config::SplitListenerKey(key);
+    if (!parts.has_value() || parts->key != "max.connections") continue;
+    if (const auto old = present.find(key); old != present.end() && old->second == value) continue;
+    absl::btree_set<std::string> names;
+    image.ForEachBroker([&](const BrokerInfo& broker) {
+      if (only != kNoNode && broker.id != only) return true;
+      for (const BrokerEndpoint& endpoint : broker.endpoints)
+        names.insert(absl::AsciiStrToUpper(endpoint.address.listener));
+      return true;
+    });
+    if (names.empty()) continue;  // the brokers are still to come
+    for (const std::string& name : config.controller_listeners) names.insert(absl::AsciiStrToUpper(name));
+    if (names.contains(parts->listener)) continue;
+    return InvalidRequest(absl::StrCat(key, " names no listener; there are: ", absl::StrJoin(names, ", ")));
+  }
+  return absl::OkStatus();
+}
+
 // `present` is null for a new topic. A successor waits for its predecessor's lease, and takes that to be no longer than
 // its own. So a lease can't shrink.
 absl::Status CheckDataPlane(const ConfigMap* present, const ConfigMap& values, const MetadataImage& image) {
@@ -289,6 +314,8 @@ absl::Status AlterOne(const AlterConfigsRequest::Resource& requested, bool repla
   if (absl::Status bad = CheckStoreLocations(values, image); !bad.ok()) return bad;
   if (absl::Status bad = CheckLimitKeys(requested.resource, values, image); !bad.ok()) return bad;
   if (absl::Status unknown = CheckExists(requested.resource, image); !unknown.ok()) return unknown;
+  if (absl::Status bad = CheckLimitedListeners(requested.resource, *present, values, config, image); !bad.ok())
+    return bad;
   if (absl::Status bad = CheckDataPlane(&*present, values, image); !bad.ok()) return bad;
   if (absl::Status bad = PrepareMinIsr(requested.resource, *present, values, draft); !bad.ok()) return bad;
   AddDifferences(requested.resource, *present, values, draft);

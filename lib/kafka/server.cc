@@ -74,7 +74,8 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
       : threads_(threads),
         state_(std::make_shared<ServerState>(std::move(table), std::move(options))),
         clients_(state_->options.connections_max, state_->options.connections_per_address_max),
-        listener_limits_(state_->options.listener_connections_max),
+        limits_{state_->options.connections_max, state_->options.connections_per_address_max,
+                state_->options.listener_connections_max},
         listening_(!state_->options.waits_for_open),
         open_(!state_->options.waits_for_open) {}
   ~ServerImpl() override { Stop(absl::ZeroDuration()); }
@@ -90,6 +91,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   void Take(net::AcceptedConnection accepted, const std::string& listener, Listeners kind);
   std::optional<absl::Duration> AdmitSilent(const std::string& address, const std::string& listener);
   void ReleaseSilent(const std::string& address);
+  net::ConnectionCaps ClientCaps(const std::string& listener) const;
   absl::Status ListenWhenReady(std::function<absl::Status()> listen);
 
  private:
@@ -129,7 +131,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   mutable Mutex mutex_;
   std::map<Connection*, Entry> connections_ QUORATE_GUARDED_BY(mutex_);
   ConnectionQuota clients_ QUORATE_GUARDED_BY(mutex_);
-  std::map<std::string, int> listener_limits_ QUORATE_GUARDED_BY(mutex_);
+  ConnectionLimits limits_ QUORATE_GUARDED_BY(mutex_);
   std::map<std::string, int> clients_by_listener_ QUORATE_GUARDED_BY(mutex_);
   int cluster_connections_ QUORATE_GUARDED_BY(mutex_) = 0;
   int spare_connections_ QUORATE_GUARDED_BY(mutex_) = 0;
@@ -168,6 +170,11 @@ class Port final : public net::ConnectionHandler {
   }
   void ReleaseSilent(const std::string& address) override {
     if (const std::shared_ptr<ServerImpl> server = server_.lock()) server->ReleaseSilent(address);
+  }
+  // A limit that is meant for clients must not cut off the quorum.
+  net::ConnectionCaps ClientCaps() override {
+    const std::shared_ptr<ServerImpl> server = server_.lock();
+    return server == nullptr || kind_ != kBrokerListeners ? net::ConnectionCaps() : server->ClientCaps(name_);
   }
   absl::Status ListenWhenReady(std::function<absl::Status()> listen) override {
     const std::shared_ptr<ServerImpl> server = server_.lock();
@@ -231,7 +238,16 @@ void ServerImpl::Open() {
 void ServerImpl::SetLimits(ConnectionLimits limits) {
   const MutexLock lock(mutex_);
   clients_.SetLimits(limits.connections_max, limits.connections_per_address_max);
-  listener_limits_ = std::move(limits.listener_connections_max);
+  limits_ = std::move(limits);
+}
+
+net::ConnectionCaps ServerImpl::ClientCaps(const std::string& listener) const {
+  const MutexLock lock(mutex_);
+  net::ConnectionCaps caps{.total = limits_.connections_max};
+  if (limits_.connections_per_address_max > 0) caps.per_address = limits_.connections_per_address_max;
+  if (const auto own = limits_.listener_connections_max.find(listener); own != limits_.listener_connections_max.end())
+    caps.total = std::min(caps.total, own->second);
+  return caps;
 }
 
 void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& listener, Listeners kind) {
@@ -347,8 +363,8 @@ ServerImpl::Slot ServerImpl::Identify(Connection* connection, bool of_cluster, b
 }
 
 std::string ServerImpl::ReachedLimitLocked(const std::string& listener, const std::string& address) {
-  const auto limit = listener_limits_.find(listener);
-  if (limit != listener_limits_.end() && clients_by_listener_[listener] >= limit->second)
+  const auto limit = limits_.listener_connections_max.find(listener);
+  if (limit != limits_.listener_connections_max.end() && clients_by_listener_[listener] >= limit->second)
     return config::ListenerKey(listener, "max.connections");
   if (clients_.HasRoom(address)) return "";
   return clients_.total() >= clients_.total_max() ? "max.connections" : "max.connections.per.ip";

@@ -66,14 +66,17 @@ constexpr size_t kShownBytesMax = 12;
 
 bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS; }
 
+bool IsFromAdminClient(absl::string_view first_bytes) {
+  constexpr absl::string_view kSniffedAdminClientId = "quorate-ad";
+  return absl::EndsWith(first_bytes, kSniffedAdminClientId);
+}
+
 // Decides whether a TLS port may send a TLS alert to a plaintext client. Only quorate's nodes and admin clients
 // understand the alert. Kafka's client would mistake the alert for the length of a huge response, and run out of
 // memory.
 bool UnderstandsTlsAlert(absl::string_view first_bytes) {
-  constexpr absl::string_view kSniffedAdminClientId = "quorate-ad";
   const WireProtocol protocol = Sniff(first_bytes);
-  return protocol == WireProtocol::kTcp ||
-         (protocol == WireProtocol::kKafka && absl::EndsWith(first_bytes, kSniffedAdminClientId));
+  return protocol == WireProtocol::kTcp || (protocol == WireProtocol::kKafka && IsFromAdminClient(first_bytes));
 }
 
 // Whether the end of the input waits behind the unread bytes. Not every system can tell.
@@ -277,8 +280,8 @@ bool AcceptLoop::TakeSlot(Pending* pending) {
   return true;
 }
 
-bool AcceptLoop::Register(const Pending& pending) {
-  if (!registry_.HasRoom(pending.host)) {
+bool AcceptLoop::Register(const Pending& pending, ConnectionCaps caps) {
+  if (!registry_.HasRoom(pending.host, caps)) {
     ++refused_cap_;
     ::close(pending.fd);
     Log("too_many_connections", absl::StrCat("event=connection_refused port=", port_, " address=", pending.host,
@@ -409,7 +412,8 @@ bool AcceptLoop::Dispatch(Pending* pending) {
   switch (Sniff(pending->bytes)) {
     case WireProtocol::kHttp2:
       if (options_.on_http2 == nullptr) return Refuse(pending, "grpc_is_not_served_here", "");
-      return HandOver(pending, options_.on_http2);
+      return HandOver(pending, options_.on_http2,
+                      options_.kafka == nullptr ? ConnectionCaps() : options_.kafka->ClientCaps());
     case WireProtocol::kTcp:
       if (options_.on_tcp == nullptr) break;
       return HandOver(pending, options_.on_tcp);
@@ -434,10 +438,11 @@ Connection AcceptLoop::TakeConnection(Pending* pending) {
   return connection;
 }
 
-bool AcceptLoop::HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConnection)>& consumer) {
+bool AcceptLoop::HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConnection)>& consumer,
+                          ConnectionCaps caps) {
   if (pending->slot != Slot::kRegistry) {
     ReleaseSlot(pending);
-    if (!Register(*pending)) return false;
+    if (!Register(*pending, caps)) return false;
   }
   ++handed_over_;
   consumer(TakeConnection(pending));
@@ -445,19 +450,25 @@ bool AcceptLoop::HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConn
 }
 
 bool AcceptLoop::HandOverKafka(Pending* pending) {
-  if (options_.kafka == nullptr) return Refuse(pending, "kafka_is_not_served_here", "");
+  if (options_.kafka == nullptr) {
+    // quorate's commands try Kafka's protocol first, and then go on with another.
+    return Refuse(pending, "kafka_is_not_served_here", "",
+                  IsFromAdminClient(pending->bytes) ? LogLevel::kDebug : LogLevel::kWarning);
+  }
   ++handed_over_;
   ReleaseSlot(pending);
   options_.kafka->OnConnection(TakeConnection(pending));
   return false;
 }
 
-bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_view response) {
+bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_view response, LogLevel level) {
   ++refused_protocol_;
   // Don't log bytes that arrived encrypted.
   const std::string shown = absl::CHexEscape(pending->bytes.substr(0, pending->secured ? 0 : kShownBytesMax));
-  Log(why, absl::StrCat("event=connection_refused port=", port_, " peer=", pending->peer, " reason=", why,
-                        " first_bytes=\"", shown, "\""));
+  Log(why,
+      absl::StrCat("event=connection_refused port=", port_, " peer=", pending->peer, " reason=", why, " first_bytes=\"",
+                   shown, "\""),
+      level);
   if (pending->secured && !response.empty()) response = pending->tls->Encrypt({response}).value_or("");
   // One send suffices, because a new socket's buffer has space for the refusal. If the send fails, the client gets no
   // response.
@@ -513,21 +524,21 @@ void AcceptLoop::TakeReserve() {
 }
 
 // Throttles each kind of line separately, so that a flood of bad connections doesn't flood the log.
-void AcceptLoop::Log(absl::string_view kind, absl::string_view line) {
-  if (options_.log_sink->Enabled(LogLevel::kWarning) && throttle_.Allow(std::string(kind), MonotonicNow()))
-    options_.log_sink->Write(LogLevel::kWarning, "net", line);
+void AcceptLoop::Log(absl::string_view kind, absl::string_view line, LogLevel level) {
+  if (options_.log_sink->Enabled(level) && throttle_.Allow(absl::StrCat(kind, static_cast<int>(level)), MonotonicNow()))
+    options_.log_sink->Write(level, "net", line);
 }
 
 // ---- Connection registry --------------------------------------------------------------------------------------------
 
-bool ConnectionRegistry::Fits(const std::string& address) const {
-  return size() < total_max_ && CountOf(address) < per_address_max_;
+bool ConnectionRegistry::Fits(const std::string& address, ConnectionCaps caps) const {
+  return size() < std::min(total_max_, caps.total) && CountOf(address) < std::min(per_address_max_, caps.per_address);
 }
 
-bool ConnectionRegistry::HasRoom(const std::string& address) {
-  if (Fits(address)) return true;
+bool ConnectionRegistry::HasRoom(const std::string& address, ConnectionCaps caps) {
+  if (Fits(address, caps)) return true;
   Sweep();
-  return Fits(address);
+  return Fits(address, caps);
 }
 
 void ConnectionRegistry::Add(int fd, const std::string& address) {

@@ -27,6 +27,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <list>
 #include <map>
 #include <memory>
@@ -52,6 +53,12 @@ namespace quorate::net {
 
 class TlsContext;
 
+// Limits that can only lower a port's own.
+struct ConnectionCaps {
+  int total = std::numeric_limits<int>::max();
+  int per_address = std::numeric_limits<int>::max();
+};
+
 // ---- Connection registry --------------------------------------------------------------------------------------------
 //
 // Counts the accepted connections that are still open, in total and per address (F-X06).
@@ -70,7 +77,7 @@ class ConnectionRegistry {
   ConnectionRegistry(int total_max, int per_address_max) : total_max_(total_max), per_address_max_(per_address_max) {}
 
   // Returns whether the limits allow another connection from `address`. Calls Sweep before it returns false.
-  bool HasRoom(const std::string& address);
+  bool HasRoom(const std::string& address, ConnectionCaps caps = {});
   void Add(int fd, const std::string& address);
   // Forgets `fd`. Call it before closing `fd`.
   void Remove(int fd);
@@ -88,7 +95,7 @@ class ConnectionRegistry {
   };
   using Connections = std::map<int, Connection>;
 
-  [[nodiscard]] bool Fits(const std::string& address) const;
+  [[nodiscard]] bool Fits(const std::string& address, ConnectionCaps caps) const;
   Connections::iterator Erase(Connections::iterator it);
 
   const int total_max_;
@@ -113,6 +120,9 @@ class ConnectionHandler {
   // Returns how long the connection may stay silent, or nullopt if the client limit is reached.
   virtual std::optional<absl::Duration> AdmitSilent(const std::string& /*address*/) { return std::nullopt; }
   virtual void ReleaseSilent(const std::string& /*address*/) {}
+  // Returns the limits that an operator has set for this port's clients. The loop applies them to gRPC's connections,
+  // which it counts apart from the handler's.
+  virtual ConnectionCaps ClientCaps() { return {}; }
 
   // Lets the handler decide when the port opens. The port refuses connections until the handler calls `listen`. The
   // handler may call `listen` at once and return its result, or call it later from any thread.
@@ -211,7 +221,7 @@ class AcceptLoop {
   void OnAcceptFailure(int error);
   // Returns false if the connection was over a limit, and is now closed.
   bool TakeSlot(Pending* pending);
-  bool Register(const Pending& pending);
+  bool Register(const Pending& pending, ConnectionCaps caps = {});
   void ReleaseSlot(Pending* pending);
   void DropOldestOverflow();
   // The methods from here to Refuse return false once the connection is closed or handed over.
@@ -225,15 +235,15 @@ class AcceptLoop {
   bool GiveUp(Pending* pending);
   bool BeginDraining(Pending* pending);
   bool Drain(Pending* pending);
-  bool HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConnection)>& consumer);
+  bool HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConnection)>& consumer, ConnectionCaps caps = {});
   bool HandOverKafka(Pending* pending);
   // `response` is the refusal in the client's protocol. If it is empty, nothing is sent.
-  bool Refuse(Pending* pending, absl::string_view why, absl::string_view response);
+  bool Refuse(Pending* pending, absl::string_view why, absl::string_view response, LogLevel level = LogLevel::kWarning);
   static Connection TakeConnection(Pending* pending);
   void Close(Pending* pending);
   void Tick(Instant now);
   void TakeReserve();
-  void Log(absl::string_view kind, absl::string_view line);
+  void Log(absl::string_view kind, absl::string_view line, LogLevel level = LogLevel::kWarning);
 
   AcceptLoopOptions options_;
   const int listen_fd_;

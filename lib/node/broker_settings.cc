@@ -12,6 +12,7 @@ namespace quorate::node {
 controller::ControllerConfig ControllerConfigOf(const NodeOptions& options) {
   controller::ControllerConfig config;
   config.self = options.id;
+  config.controller_listeners = options.controller_listener_names;
   config.broker_session_timeout = options.broker_session_timeout;
   config.default_partitions = options.num_partitions;
   config.default_replication_factor = options.default_replication_factor;

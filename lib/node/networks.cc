@@ -39,6 +39,7 @@ class SocketNodeListener final : public Recognizable<SocketNodeListener, NodeLis
   void Stop(absl::Duration grace) override { listener_->Stop(grace); }
   bool SupportsKafka() override { return true; }
   bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override {
+    kafka_ = handler;
     return listener_->ServeKafka(std::move(handler));
   }
   bool Attach(const std::string& name, node::NetworkContext* context) override {
@@ -64,15 +65,21 @@ class SocketNodeListener final : public Recognizable<SocketNodeListener, NodeLis
     if (noted_refusals_.exchange(refused) < refused) {
       problems_.Note(now,
                      LimitProblem(absl::StrCat("gRPC and peer connections to port ", port()), "that port's limit",
-                                  "Close connections, or restart with higher connection limits and ulimit -n"),
-                     {}, [this] { return listener_->counters().live >= lowest_limit_; });
+                                  "Close connections, raise the connection limits, or restart with a higher ulimit -n"),
+                     {}, [this] { return IsAtLimit(); });
     }
     return problems_.List(now);
   }
 
  private:
+  [[nodiscard]] bool IsAtLimit() const {
+    const net::ConnectionCaps caps = kafka_ == nullptr ? net::ConnectionCaps() : kafka_->ClientCaps();
+    return listener_->counters().live >= std::min({lowest_limit_, caps.total, caps.per_address});
+  }
+
   const std::unique_ptr<TcpListener> listener_;
-  const int lowest_limit_;  // with fewer connections, none is refused
+  const int lowest_limit_;                         // of the port's own
+  std::shared_ptr<net::ConnectionHandler> kafka_;  // set before Start
   std::atomic<uint64_t> noted_refusals_ = 0;
   RecentProblems problems_;
 };
@@ -86,14 +93,6 @@ class SocketNodeNetwork : public NodeNetwork {
     GrpcListenerOptions listener;
     listener.bind = bind;
     listener.connections_max = std::min(listener.connections_max, net::DescriptorBudget::OfProcess().rpc_connections());
-    // Options may lower a limit, never raise it. A limit that is meant for clients must not cut off the quorum.
-    const bool is_for_clients = !options.IsControllerListener(bind.listener);
-    if (is_for_clients && options.connections_max > 0)
-      listener.connections_max = std::min(options.connections_max, listener.connections_max);
-    if (is_for_clients && options.connections_per_address_max > 0) {
-      listener.connections_per_address_max =
-          std::min(options.connections_per_address_max, listener.connections_per_address_max);
-    }
     listener.tls = options.security.Of(bind.listener).tls;
     listener.limit_http2_headers = true;
     listener.log_sink = log_sink_;

@@ -94,7 +94,7 @@ class NodeHandle final : public Node {
 
 void FillDefaults(NodeDependencies* dependencies, node::BrokerLayer* layer) {
   node::FillEnvironment(dependencies);
-  dependencies->log_sink = std::make_shared<LogLevels>(std::move(dependencies->log_sink));
+  dependencies->log_sink = NewAdjustableLogSink(std::move(dependencies->log_sink));
   if (dependencies->network != nullptr) return;
   dependencies->network = layer == nullptr ? node::NewTcpNodeNetwork(dependencies->log_sink)
                                            : layer->DefaultNetwork(dependencies->log_sink);
@@ -186,6 +186,11 @@ absl::StatusOr<QuorumOptions> MakeQuorumOptions(const NodeOptions& options, cons
 }
 
 }  // namespace
+
+std::shared_ptr<LogSink> NewAdjustableLogSink(std::shared_ptr<LogSink> sink) {
+  if (sink == nullptr) sink = NullLogSink();
+  return LogLevels::Recognize(sink.get()) != nullptr ? sink : std::make_shared<LogLevels>(sink);
+}
 
 void node::FillEnvironment(NodeDependencies* dependencies) {
   if (dependencies->clock == nullptr) dependencies->clock = SystemClock();

@@ -36,7 +36,8 @@ TEST_CASE("connection limits and the keys of absent features wait for the level 
   config.quorate_version_max = GENERATE(int16_t{8}, int16_t{9});
   Cluster cluster(config);
   cluster.Start({1});
-  for (const char* const key : {"max.connections", "listener.name.a.max.connections", "sasl.kerberos.service.name"}) {
+  for (const char* const key :
+       {"max.connections", "listener.name.plaintext.max.connections", "sasl.kerberos.service.name"}) {
     CHECK(Alter(cluster, kAllBrokers, {{key, "5"}}).ok() == (config.quorate_version_max == 9));
   }
 }

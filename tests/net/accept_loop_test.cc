@@ -31,7 +31,7 @@ struct Port {
     if (options.connections_max == 0) options.connections_max = 100;
     if (options.connections_per_address_max == 0) options.connections_per_address_max = 100;
     if (options.handshake_timeout == absl::ZeroDuration()) options.handshake_timeout = absl::Seconds(10);
-    options.log_sink = log;
+    if (options.log_sink == nullptr) options.log_sink = log;
     options.on_http2 = [this](AcceptedConnection connection) {
       const std::lock_guard<std::mutex> lock(mutex);
       taken.push_back(std::move(connection));
@@ -174,6 +174,22 @@ TEST_CASE("Kafka's protocol goes to its handler, where there is one", "[net]") {
     CHECK(client.ReadToEnd().empty());
     REQUIRE(WaitFor([&] { return port.log->Count("reason=kafka_is_not_served_here") == 1; }));
   }
+}
+
+TEST_CASE("A command that tries Kafka's protocol on a port without it causes no warning", "[net]") {
+  struct Warnings final : LogSink {
+    [[nodiscard]] bool Enabled(LogLevel level) const override { return level >= LogLevel::kWarning; }
+    void Write(LogLevel, absl::string_view, absl::string_view) override { ++count; }
+    std::atomic<int> count{0};
+  };
+  const auto warnings = std::make_shared<Warnings>();
+  AcceptLoopOptions options;
+  options.log_sink = warnings;
+  Port port(std::move(options));
+  RawClient client(port.loop->port());
+  REQUIRE(client.Write(std::string("\0\0\0\x17\0\x12\0\0\0\0\0\x01\0\x0d", 14) + "quorate-admin"));
+  CHECK(client.ReadToEnd().empty());
+  CHECK(warnings->count == 0);
 }
 
 TEST_CASE("F-X03: who says nothing is closed at the handshake timeout", "[net]") {

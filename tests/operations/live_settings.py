@@ -5,8 +5,9 @@
 
 import subprocess
 import sys
+from contextlib import suppress
 
-from bare_calls import connect, serves_kafka
+from bare_calls import call_grpc, connect, serves_kafka
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 
@@ -76,6 +77,10 @@ def connection_limits(nodes: Nodes) -> None:
     expect(configs(nodes, "--alter", "--broker", 1, "--add-config", "max.connections=0"), "at least 1")
     expect(configs(nodes, "--alter", "--broker", 1, "--add-config", "max.connections.per.ip.overrides=a:0"), "failed")
 
+    for target in (("--broker", 1), ("--broker-defaults",)):
+        expect(configs(nodes, "--alter", *target, "--add-config", "listener.name.plain.max.connections=5"),
+               "names no listener; there are: CONTROLLER, PLAINTEXT")
+
     def refuses_a_burst() -> bool:
         for _ in range(30):
             with connect(nodes.broker_ports[1]) as connection:
@@ -88,6 +93,30 @@ def connection_limits(nodes: Nodes) -> None:
     wait_until("the rate applies", refuses_a_burst)
     alter("--broker", 1, "--delete-config", "max.connection.creation.rate")
     wait_until("the rate is lifted", lambda: all(serves_kafka(connect(nodes.broker_ports[1])) for _ in range(30)))
+
+
+def grpc_limits(nodes: Nodes) -> None:
+    def serves(port: int) -> bool:
+        """Returns whether the port serves a gRPC client beside an idle one."""
+        with connect(port) as held:
+            held.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
+            with suppress(ConnectionError):
+                held.recv(1)
+            return call_grpc(port, "Admin/None") is not None
+
+    for key in ("max.connections", "max.connections.per.ip", "listener.name.plaintext.max.connections"):
+        expect(configs(nodes, "--alter", "--broker", 3, "--add-config", f"{key}=1", controller=True), "Completed")
+        wait_until(f"{key} applies to gRPC", lambda: not serves(nodes.broker_ports[3]), 30)
+        require(serves(nodes.controller_ports[3]), f"{key} applies to a controller's port")
+        expect(configs(nodes, "--alter", "--broker", 3, "--delete-config", key, controller=True), "Completed")
+        wait_until(f"{key} is lifted", lambda: serves(nodes.broker_ports[3]))
+
+
+def own_lines(nodes: Nodes) -> None:
+    """The program's lines follow the levels too. This stops a node."""
+    expect(configs(nodes, "--alter", "--broker-logger", 3, "--add-config", "root=INFO"), "Completed")
+    nodes.stop(3)
+    expect(nodes.log(3), "[server] stopped in order")
 
 
 def ignored_keys(nodes: Nodes) -> None:
@@ -104,7 +133,7 @@ def main() -> None:
         nodes.start(*IDS)
         wait_until("all brokers serve", lambda: not any(
             configs(nodes, "--describe", "--broker", node, "--timeout-ms", 1000).startswith("failed") for node in IDS))
-        for scenario in (log_levels, connection_limits, ignored_keys):
+        for scenario in (log_levels, connection_limits, grpc_limits, ignored_keys, own_lines):
             scenario(nodes)
 
 

@@ -113,7 +113,8 @@ class Server {
         context_(context),
         signals_(signals),
         systemd_(systemd),
-        log_(std::make_shared<SummarizingLog>(std::move(log), context.clock)) {}
+        summaries_(std::make_shared<SummarizingLog>(std::move(log), context.clock)),
+        log_(NewAdjustableLogSink(summaries_)) {}
 
   int Run(NodeOptions options) {
     const Instant began = context_.clock->Now();
@@ -156,7 +157,7 @@ class Server {
         static_cast<void>(node_->DescribeQuorum());  // doesn't return if the node hangs
         systemd_->PingWatchdog();
       }
-      log_->Flush();
+      summaries_->Flush();
       heap.Check(context_.clock->Now());
       stopping_ = signals_->Wait(std::min(systemd_->watchdog_interval(), kFlushInterval)) == Signals::Event::kStop;
     }
@@ -169,7 +170,7 @@ class Server {
   // Testcontainers and start scripts wait for these words of Kafka's, whatever the log level.
   void AnnounceAsKafka() {
     const std::string line = "Transitioning from RECOVERY to RUNNING. Kafka Server started";
-    if (log_->Enabled(LogLevel::kInfo)) return Say(line);
+    if (summaries_->Enabled(LogLevel::kInfo)) return summaries_->Write(LogLevel::kInfo, kComponent, line);
     *context_.err << line + "\n";
   }
 
@@ -267,7 +268,7 @@ class Server {
         return true;
       }
       systemd_->Status(missing.message());
-      log_->Flush();
+      summaries_->Flush();
       if (status.leadership.leader == kNoNode && waited >= next_inquiry) {
         if (absl::Status other = CheckOthersCluster(status.cluster_id); !other.ok()) missing = other;
         next_inquiry = waited * 2;
@@ -340,7 +341,8 @@ class Server {
   const Context& context_;
   Signals* const signals_;
   Systemd* const systemd_;
-  const std::shared_ptr<SummarizingLog> log_;
+  const std::shared_ptr<SummarizingLog> summaries_;
+  const std::shared_ptr<LogSink> log_;
   std::unique_ptr<Node> node_;
   bool is_broker_ = false;
   std::vector<Endpoint> others_;
