@@ -220,9 +220,9 @@ void Replica::OnStartDurable(Instant /*now*/, Offset start, Effects* out) {
   const Offset before = log_.durable_start();
   log_.OnStartDurable(start);
   // Replicas learn each other's log start offsets from fetches. Trigger a fetch, because the partition may be idle.
-  if (log_.durable_start() != before && assignment().replicas.size() > 1) {
-    log_.readers().WakeAll(&out->wake);
-    out->fetch = true;
+  if (log_.durable_start() != before) {
+    log_.readers().WakeAll(&out->wake);  // share groups wait for it too
+    if (assignment().replicas.size() > 1) out->fetch = true;
   }
   if (leading() != nullptr) leading()->FinishDeletions(out);
   CheckInvariants();

@@ -310,6 +310,13 @@ void Window::ExpireLocks(Instant now) {
   });
 }
 
+void Window::SkipTo(int64_t log_start) {
+  Change(start_, log_start - 1, [this](Run& run, int64_t /*size*/) {
+    if (!IsFinished(run.state)) Finish(&run, kArchived);
+  });
+  if (log_start > end_) Archive(end_, log_start - 1);
+}
+
 // ---- State ----
 
 void Window::Save(wire::ShareState* state) const {

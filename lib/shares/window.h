@@ -94,8 +94,8 @@ class Window {
                       Instant now);
   void ReleaseAll(Holder holder);
   void ExpireLocks(Instant now);
-  // Archives the available records before the log's start.
-  void SkipTo(int64_t log_start) { Archive(start_, log_start - 1); }
+  // Archives the records before the log's start, even locked ones. Their holders may still acknowledge them.
+  void SkipTo(int64_t log_start);
 
   // Sets the start offset and the batches. As in Kafka, a delivery is stored only when it has failed.
   void Save(wire::ShareState* state) const;

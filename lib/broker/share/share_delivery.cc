@@ -23,6 +23,9 @@ constexpr absl::Duration kGivenUpLogInterval = absl::Seconds(10);
 constexpr size_t kGivenUpOffsetsBytesMax = 500;
 constexpr uint64_t kShareSessionBytes = 512;
 constexpr uint64_t kSharePartitionBytes = 1024;
+// A session must keep a partition that this broker doesn't know, because the metadata may lag, and a client names each
+// partition only once. So their number is bounded instead.
+constexpr size_t kUnknownSharePartitionsMax = 256;
 
 // Returns the keys in order, beginning after `last`.
 template <typename Value>
@@ -135,12 +138,24 @@ wire::ErrorCode ShareDelivery::Admit(Request* request) {
   if (epoch != kOpeningEpoch && epoch != kClosingEpoch && epoch != session->next_epoch)
     return wire::kInvalidShareSessionEpoch;
   uint64_t bytes = session == nullptr ? kShareSessionBytes + group_.size() : 0;
+  const auto is_unknown = [&](const PartitionId& id) {
+    return !image_->FindPartition(id.topic, id.partition).has_value();
+  };
+  size_t unknown = 0;
   for (size_t t = 0; t < asked.topics.size() && request->call.fetches && epoch != kClosingEpoch; ++t) {
     for (const wire::SharedPartition& partition : asked.topics[t].partitions) {
       const PartitionId id{TopicId(asked.topics[t].topic_id), partition.partition_index};
-      if (session == nullptr || !session->partitions.contains(id)) bytes += kSharePartitionBytes;
+      if (session != nullptr && session->partitions.contains(id)) continue;
+      bytes += kSharePartitionBytes;
+      if (is_unknown(id)) ++unknown;
     }
   }
+  if (unknown > 0 && session != nullptr) {
+    for (const auto& [id, error] : session->partitions) {
+      if (is_unknown(id)) ++unknown;
+    }
+  }
+  if (unknown > kUnknownSharePartitionsMax) return wire::kShareSessionLimitReached;
   if (bytes > 0 && !HasMemoryFor(bytes)) {
     broker_.NoteLimit("new share sessions", CoordinatorBudget::kKey, "stop some share consumers");
     return wire::kShareSessionLimitReached;
@@ -352,7 +367,9 @@ bool ShareDelivery::Gather(const RequestPtr& request, Instant now) {
     }
     // As in Kafka, any positive limit of bytes admits the first batch.
     const bool has_room = asked.max_bytes > 0 && asked.max_records > request->records;
-    if (slot.partition == nullptr || !has_room || !slot.partition->CanRead()) continue;
+    if (slot.partition == nullptr || !has_room) continue;
+    slot.partition->WatchLogStartIfFull();
+    if (!slot.partition->CanRead()) continue;
     Reserve(request, id, slot.partition);
     return false;
   }

@@ -163,8 +163,8 @@ DescribedOffsets::Group ListStartOffsets(const MetadataImage& image, const group
   return group;
 }
 
-// Asks the partitions' leaders for their log ends, and turns each count of finished records into the lag. It is -1 if
-// the group hasn't begun, or if the leader doesn't respond.
+// Asks the partitions' leaders for their logs' starts and ends, and turns each count of finished records into the lag.
+// It is -1 if the group hasn't begun, or if the leader doesn't respond.
 void AddLags(const ShareContext& context, ReplicaChannel* channel, const MetadataImage& image,
              DescribedOffsets::Group group, RespondForGroup respond) {
   std::map<NodeId, std::map<std::string, std::set<int32_t>>> by_leader;
@@ -175,49 +175,55 @@ void AddLags(const ShareContext& context, ReplicaChannel* channel, const Metadat
         by_leader[info->leader][topic.topic_name].insert(partition.partition_index);
     }
   }
-  using Ends = std::vector<wire::ListOffsetsResponse>;
-  const auto pending =
-      PendingResponse<Ends>::Make([group = std::move(group), respond = std::move(respond)](const Ends& all) mutable {
-        std::map<std::pair<absl::string_view, int32_t>, int64_t> ends;
-        for (const wire::ListOffsetsResponse& of_leader : all) {
-          for (const auto& topic : of_leader.topics) {
-            for (const auto& end : topic.partitions) {
-              if (end.error_code == wire::kNone) ends[{topic.name, end.partition_index}] = end.offset;
+  using Responses = std::vector<wire::ListOffsetsResponse>;  // each leader's ends, and then its starts
+  const auto pending = PendingResponse<Responses>::Make(
+      [group = std::move(group), respond = std::move(respond)](const Responses& all) mutable {
+        std::map<std::pair<absl::string_view, int32_t>, int64_t> ends, starts;
+        for (size_t i = 0; i < all.size(); ++i) {
+          for (const auto& topic : all[i].topics) {
+            for (const auto& each : topic.partitions) {
+              if (each.error_code == wire::kNone)
+                (i % 2 == 0 ? ends : starts)[{topic.name, each.partition_index}] = each.offset;
             }
           }
         }
         for (DescribedOffsets::Topic& topic : group.topics) {
           for (DescribedOffsets::Partition& partition : topic.partitions) {
             const auto end = ends.find({topic.topic_name, partition.partition_index});
-            partition.lag = end == ends.end() || end->second < partition.start_offset
-                                ? -1
-                                : std::max<int64_t>(end->second - partition.start_offset - partition.lag, 0);
+            if (end == ends.end() || end->second < partition.start_offset) {
+              partition.lag = -1;
+              continue;
+            }
+            // The finished records may be among the deleted ones, so only the greater number counts.
+            const int64_t done = std::max(partition.start_offset + partition.lag, starts[end->first]);
+            partition.lag = std::max<int64_t>(end->second - done, 0);
           }
         }
         std::move(respond)(DescribedOffsets{0, {std::move(group)}});
       });
-  pending->response.resize(by_leader.size());
+  pending->response.resize(2 * by_leader.size());
   wire::ListOffsetsResponse* slot = pending->response.data();
   for (const auto& [leader, topics] : by_leader) {
-    const auto request = std::make_shared<wire::ListOffsetsRequest>();
-    request->replica_id = -1;
-    for (const auto& [name, indexes] : topics) {
-      request->topics.push_back({name, {}});
-      for (const int32_t index : indexes)
-        request->topics.back().partitions.push_back({index, -1, wire::kLatestTimestamp});
-    }
-    const auto finish = [pending, slot = slot++](wire::ListOffsetsResponse response) {
-      *slot = std::move(response);
-      pending->Done();
-    };
-    pending->Expect();
-    if (leader == context.broker->options.self || channel == nullptr) {
-      HandleListOffsets(*context.table, context.broker->journal, kLogEndVersion, *request, finish);
-    } else {
-      channel->ListOffsets(leader, request, kLogEndTimeout,
-                           [finish](const absl::StatusOr<Received<wire::ListOffsetsResponse>>& received) {
-                             finish(received.ok() ? *received->response : wire::ListOffsetsResponse());
-                           });
+    for (const int64_t timestamp : {wire::kLatestTimestamp, wire::kEarliestTimestamp}) {
+      const auto request = std::make_shared<wire::ListOffsetsRequest>();
+      request->replica_id = -1;
+      for (const auto& [name, indexes] : topics) {
+        request->topics.push_back({name, {}});
+        for (const int32_t index : indexes) request->topics.back().partitions.push_back({index, -1, timestamp});
+      }
+      const auto finish = [pending, slot = slot++](wire::ListOffsetsResponse response) {
+        *slot = std::move(response);
+        pending->Done();
+      };
+      pending->Expect();
+      if (leader == context.broker->options.self || channel == nullptr) {
+        HandleListOffsets(*context.table, context.broker->journal, kLogEndVersion, *request, finish);
+      } else {
+        channel->ListOffsets(leader, request, kLogEndTimeout,
+                             [finish](const absl::StatusOr<Received<wire::ListOffsetsResponse>>& received) {
+                               finish(received.ok() ? *received->response : wire::ListOffsetsResponse());
+                             });
+      }
     }
   }
   pending->Done();
@@ -235,12 +241,33 @@ void DescribeOffsets(const ShareContextPtr& context, ReplicaChannel* channel, gr
   RunShareOperation(context, shares::Operation::kDescribe, std::move(request), std::move(describe));
 }
 
+// A client that fetches without joining leaves a state without a group. The returned callback deletes that state if
+// DeleteGroups has found no group.
+RespondForGroup OrDeleteBareState(ShareContextPtr context, RespondForGroup respond) {
+  return [context = std::move(context), respond = std::move(respond)](groups::Response verdict) mutable {
+    const auto result = std::get<wire::DeleteGroupsResponse>(verdict).results.front();
+    if (result.error_code != wire::kGroupIdNotFound || result.group_id.empty())
+      return std::move(respond)(std::move(verdict));
+    RunShareOperation(context, shares::Operation::kDelete, {result.group_id, 0, {}, {}},
+                      [verdict = std::move(verdict),
+                       respond = std::move(respond)](const wire::ShareGroupStateResponse& deleted) mutable {
+                        if (deleted.error_code != wire::kNone || !deleted.partitions.empty()) {
+                          auto& changed = std::get<wire::DeleteGroupsResponse>(verdict).results.front();
+                          changed.error_code = deleted.error_code;
+                          changed.error_message.reset();
+                        }
+                        std::move(respond)(std::move(verdict));
+                      });
+  };
+}
+
 }  // namespace
 
 void ShareOffsets::Handle(int32_t partition, groups::Caller caller, groups::Request request, RespondForGroup respond) {
   if (std::holds_alternative<wire::DeleteGroupsRequest>(request) &&
       context_->table->image()->FindTopic(kShareStateTopic).has_value()) {
-    return DeleteGroup(partition, std::move(caller), std::move(request), std::move(respond));
+    return DeleteGroup(partition, std::move(caller), std::move(request),
+                       OrDeleteBareState(context_, std::move(respond)));
   }
   if (!std::holds_alternative<wire::DescribeShareGroupOffsetsRequest>(request) &&
       !std::holds_alternative<wire::AlterShareGroupOffsetsRequest>(request) &&

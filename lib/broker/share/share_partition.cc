@@ -67,6 +67,11 @@ void SharePartition::Fail(wire::ErrorCode error) {
   failure_ = error;
   window_.reset();
   if (!is_reading()) entry_->Release();
+  if (const std::shared_ptr<StartWatch> watch = std::exchange(start_watch_, nullptr)) {
+    watch->partition->Notify([watch](partition::Replica&, partition::Effects*) {
+      if (watch->token != 0) watch->partition->ForgetWait(watch->token);
+    });
+  }
 }
 
 // ---- The coordinator ----
@@ -164,6 +169,29 @@ bool SharePartition::CanRead() {
   if (!window_.has_value() || is_reading()) return false;
   if (read_error_ != wire::kNone && context_->clock->Now() < retry_at_) return false;
   return window_->NextOffset().value_or(INT64_MAX) < dry_from_;
+}
+
+void SharePartition::WatchLogStartIfFull() {
+  if (start_watch_ != nullptr || !window_.has_value() || window_->NextOffset().has_value()) return;
+  const PartitionTable::LookupResult found = table_->Find(id_.topic, id_.partition);
+  if (found.partition == nullptr) return;
+  start_watch_ = std::make_shared<StartWatch>(StartWatch{found.partition});
+  const auto finish = [weak = weak_from_this()](Offset log_start) {
+    const std::shared_ptr<SharePartition> self = weak.lock();
+    if (self == nullptr) return;
+    self->enter_([self, log_start] {
+      self->start_watch_ = nullptr;
+      if (self->window_.has_value() && log_start != kNoOffset) self->window_->SkipTo(log_start.value());
+    });
+  };
+  found.partition->Notify([watch = start_watch_, finish, leader_epoch = leader_epoch_, from = Offset(window_->start())](
+                              partition::Replica& replica, partition::Effects* /*out*/) {
+    if (!replica.open() || replica.CheckLeader(leader_epoch) != wire::kNone) return;  // this object is about to fail
+    if (replica.start() > from) return finish(replica.start());
+    // No record ends this wait, but a new log start wakes all readers. The next watch then finds it.
+    watch->token = watch->partition->WaitForData(partition::ReadLimit::kHighWatermark, Offset(INT64_MAX),
+                                                 [finish] { finish(kNoOffset); });
+  });
 }
 
 void SharePartition::Reserve(shares::Holder holder, shares::Demand demand, FetchPartition::Budget budget,

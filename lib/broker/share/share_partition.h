@@ -48,6 +48,8 @@ class SharePartition final : public FetchPartition::Owner, public std::enable_sh
   // ---- Records ----
   // Whether a read may find records to deliver.
   [[nodiscard]] bool CanRead();
+  // A full window reads nothing, so no read would tell it that its records were deleted.
+  void WatchLogStartIfFull();
   [[nodiscard]] bool is_reading() const { return on_reserved_ != nullptr; }
   // The error of the latest read. The records' locks survive it, and the read is repeated at retry_at().
   [[nodiscard]] wire::ErrorCode read_error() const { return read_error_; }
@@ -74,6 +76,11 @@ class SharePartition final : public FetchPartition::Owner, public std::enable_sh
     Offset epoch_end = {};  // of the epoch that was asked for
   };
 
+  struct StartWatch {
+    std::shared_ptr<Partition> partition;
+    uint64_t token = 0;  // on the partition's strand
+  };
+
   // Returns a callback for any thread, which calls `step` on the strand unless the partition has failed.
   template <typename F>
   auto OnStrand(F step);
@@ -98,6 +105,7 @@ class SharePartition final : public FetchPartition::Owner, public std::enable_sh
   Stage stage_ = Stage::kLoading;
   wire::ErrorCode failure_ = wire::kNone;
   std::optional<shares::Window> window_;
+  std::shared_ptr<StartWatch> start_watch_;  // null unless it is under way
 
   // ---- The current read ----
   const std::shared_ptr<FetchPartition> entry_;

@@ -228,18 +228,28 @@ int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin)
   return exit_code;
 }
 
-// DeleteGroups takes groups of any type, so a mistaken name would cost a consumer group its offsets.
+// DeleteGroups takes groups of any type, so a mistaken name would cost a consumer group its offsets. A name that no
+// group has may still have a state, if a client has fetched without joining.
 absl::StatusOr<std::vector<GroupResult>> DeleteShareGroups(AdminClient& admin, const std::vector<std::string>& names) {
   const absl::StatusOr<std::vector<GroupDescription>> described = admin.DescribeShareGroups(names);
   if (!described.ok()) return OfRead(described.status());
+  const auto is_missing = [](const GroupDescription& group) {
+    return KafkaErrorOf(group.status) == kafka_errors::kGroupIdNotFound;
+  };
+  absl::StatusOr<std::vector<GroupListing>> listed;
+  if (std::ranges::any_of(*described, is_missing)) listed = admin.ListGroups();
   std::vector<std::string> found;
+  std::vector<GroupResult> refused;
   for (const GroupDescription& group : *described) {
-    if (group.status.ok()) found.push_back(group.group);
+    if (group.status.ok() ||
+        (is_missing(group) && listed.ok() && std::ranges::count(*listed, group.group, &GroupListing::group) == 0)) {
+      found.push_back(group.group);
+    } else {
+      refused.push_back({group.group, group.status});
+    }
   }
   absl::StatusOr<std::vector<GroupResult>> results = admin.DeleteGroups(found);
-  for (const GroupDescription& group : *described) {
-    if (results.ok() && !group.status.ok()) results->push_back({group.group, group.status});
-  }
+  if (results.ok()) results->insert(results->end(), refused.begin(), refused.end());
   return results;
 }
 
