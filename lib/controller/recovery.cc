@@ -91,7 +91,8 @@ absl::Status CheckPreviousEpoch(const BrokerRegistrationRequest& request, const 
       kInvalidRegistration,
       absl::StrCat("Broker ", request.broker.value(), " has stored the broker epoch ", request.previous_epoch.value(),
                    ", which this metadata log never gave it, so the metadata is older than the broker's records. Stop "
-                   "all nodes and run quorate storage recover-quorum, or give the broker an empty disk."));
+                   "all nodes and run quorate storage recover-quorum (for a member: quorate member recover), or give "
+                   "the broker an empty disk."));
 }
 
 bool AwaitsFirstLeader(const PartitionInfo& partition, int32_t recovery_epoch) {

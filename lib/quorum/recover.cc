@@ -154,7 +154,8 @@ std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
       return MakeError(
           Reason::kRefused, Outcome::kNotApplied,
           "an operator has accepted the loss of damaged records, so this node starts only after a recovery: run "
-          "quorate storage recover-quorum with --execute or --rejoin, or call FormNewQuorum or RejoinQuorum");
+          "quorate storage recover-quorum (for a member: quorate member recover) with --execute or --rejoin, or call "
+          "FormNewQuorum or RejoinQuorum");
     }
     if (lacks_prefix()) {
       AddPrefixGap();

@@ -363,14 +363,14 @@ bool CoreImpl::HaltIfLeftBehind(const Message& message) {
   if (state_.is_bound() && peer.bound && peer.history != state_.history() &&
       OriginOf(peer.history) == HistoryOrigin::kFounded)
     return false;
-  roles_.HaltWith(
-      Reason::kWrongCluster,
-      absl::StrCat(
-          "this node was left behind: it is in epoch ", state_.epoch.value(), ", and node ", message.from.id.value(),
-          " is in epoch ", epoch, " of a quorum that was formed anew after a lost majority. This log is unchanged",
-          state_.config.links_are_monitored
-              ? ""
-              : ". To discard it and join, run quorate storage recover-quorum --rejoin, or call RejoinQuorum"));
+  roles_.HaltWith(Reason::kWrongCluster,
+                  absl::StrCat("this node was left behind: it is in epoch ", state_.epoch.value(), ", and node ",
+                               message.from.id.value(), " is in epoch ", epoch,
+                               " of a quorum that was formed anew after a lost majority. This log is unchanged",
+                               state_.config.links_are_monitored
+                                   ? ""
+                                   : ". To discard it and join, run quorate storage recover-quorum --rejoin (for a "
+                                     "member: quorate member recover), or call RejoinQuorum"));
   return true;
 }
 

@@ -388,17 +388,19 @@ std::string History::DescribeConflict() const {
   // A probe has no epoch, so it can arrive before the message at which a replica halts as left behind.
   const auto is_recovered = [](const auto& each) { return OriginOf(each.second.history) == HistoryOrigin::kRecovered; };
   if (OriginOf(state_.history()) != HistoryOrigin::kRecovered && std::ranges::all_of(conflicts_, is_recovered)) {
-    return absl::StrCat(
-        "node ", self, " has missed a recovery: ", absl::StrJoin(others, " and "), ". It keeps its files",
-        advises ? ". To discard its log and join, run quorate storage recover-quorum --rejoin, or call RejoinQuorum"
-                : "");
+    return absl::StrCat("node ", self, " has missed a recovery: ", absl::StrJoin(others, " and "),
+                        ". It keeps its files",
+                        advises ? ". To discard its log and join, run quorate storage recover-quorum --rejoin (for a "
+                                  "member: quorate member recover), or call RejoinQuorum"
+                                : "");
   }
-  return absl::StrCat(
-      "this cluster id was founded more than once: node ", self, " has ", NameOfHistory(state_.history()), ", but ",
-      absl::StrJoin(others, " and "), ". Each keeps its files",
-      advises ? ". Choose one history, stop the other nodes and move their directories away. "
-                "If the chosen one lacks a majority, run quorate storage recover-quorum on it, or call FormNewQuorum"
-              : "");
+  return absl::StrCat("this cluster id was founded more than once: node ", self, " has ",
+                      NameOfHistory(state_.history()), ", but ", absl::StrJoin(others, " and "),
+                      ". Each keeps its files",
+                      advises ? ". Choose one history, stop the other nodes and move their directories away. "
+                                "If the chosen one lacks a majority, run quorate storage recover-quorum on it (for a "
+                                "member: quorate member recover), or call FormNewQuorum"
+                              : "");
 }
 
 std::string History::DescribeBlankVoters() const {
@@ -409,10 +411,10 @@ std::string History::DescribeBlankVoters() const {
     return "";  // the survey names the remedy
   }
   if (state_.LeaderForPeers().id != kNoNode || !conflicts_.empty() || (!exists && state_.log_is_empty())) return "";
-  const absl::string_view recover =
-      state_.config.links_are_monitored
-          ? "recover it from a replica that has the records"
-          : "run quorate storage recover-quorum on a node that has the records, or call FormNewQuorum";
+  const absl::string_view recover = state_.config.links_are_monitored
+                                        ? "recover it from a replica that has the records"
+                                        : "run quorate storage recover-quorum on a node that has the records (for a "
+                                          "member: quorate member recover), or call FormNewQuorum";
   if (state_.stored.blank && voters.size() == 1) {
     return absl::StrCat(
         "it started empty, and waits for the leader of the quorum that exists. If that quorum has lost its voters' "

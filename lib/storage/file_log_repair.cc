@@ -200,8 +200,9 @@ absl::StatusOr<LogSurvey> FileLogRepair::Survey(absl::FunctionRef<absl::Status(c
       .start_epoch = log->checkpoint.log_start.epoch,
       .lost_end = *lost_end,
       .loss_accepted = log->loss_accepted,
-      .how_to_accept_loss = absl::StrCat("create the file ", JoinPath(place_.directory, kAcceptLossName),
-                                         ", and run quorate storage recover-quorum or call FormNewQuorum")};
+      .how_to_accept_loss = absl::StrCat(
+          "create the file ", JoinPath(place_.directory, kAcceptLossName),
+          ", and run quorate storage recover-quorum (for a member: quorate member recover) or call FormNewQuorum")};
   std::optional<ChainEnd> chain;
   for (size_t index = 0; index < log->bases.size(); ++index) {
     absl::StatusOr<SegmentMap> map = log->Map(index);
