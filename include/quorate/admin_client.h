@@ -565,6 +565,11 @@ class AdminClient {
       const std::vector<TopicPartition>& /*partitions*/) {
     return Unsupported();
   }
+  // The same, as the replicas on `broker` know them. They needn't lead.
+  virtual absl::StatusOr<std::vector<PartitionProducers>> DescribeProducersOnBroker(
+      NodeId /*broker*/, const std::vector<TopicPartition>& /*partitions*/) {
+    return Unsupported();
+  }
   // Aborts the producer's open transaction in this partition alone. Use it only if no coordinator will end it.
   virtual absl::Status AbortTransaction(const TopicPartition& /*partition*/, const ProducerDescription& /*producer*/) {
     return Unsupported();

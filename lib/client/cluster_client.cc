@@ -103,6 +103,7 @@ absl::Status GiveUp(const std::vector<absl::Status>& errors, const Deadline& dea
   std::string message(distinct.front().message());
   for (size_t i = 1; i < distinct.size(); ++i) absl::StrAppend(&message, "; ", distinct[i].message());
   if (retried) absl::StrAppend(&message, " (gave up after ", timeout, ")");
+  if (security::IsIssuerFailure(distinct.front())) return security::IssuerFailure(message);
   return MakeError(DetailOf(distinct.front()).value_or(StatusDetail()), message);
 }
 
@@ -127,6 +128,25 @@ std::map<NodeId, Server> BrokersOf(const wire::MetadataResponse& metadata, Insta
     brokers.emplace(NodeId(broker.node_id), ServerAt(broker.node_id, broker.host, broker.port, deadline));
   }
   return brokers;
+}
+
+// Asks `server` who leads or coordinates. A broker whose disk hangs closes the connection instead of naming itself, but
+// still lists the other brokers. They are then asked in its place.
+template <typename Response, typename Request>
+absl::StatusOr<Response> AskWhoLeads(ClusterClient& cluster, const Server& server, const Request& request,
+                                     Versions versions) {
+  absl::StatusOr<Response> response = cluster.connections().Exchange<Response>(server, request, versions);
+  if (!server.is_quorate || !WasNotReached(response.status()) || HasServerFrozen(response.status())) return response;
+  const auto briefly = [](Server asked) {
+    asked.deadline = std::min(asked.deadline, SystemClock()->Now() + kFirstProbeMax);
+    return asked;
+  };
+  for (auto [id, broker] : cluster.FetchBrokers(briefly(server)).value_or(std::map<NodeId, Server>())) {
+    broker.deadline = server.deadline;
+    absl::StatusOr<Response> other = cluster.connections().Exchange<Response>(briefly(broker), request, versions);
+    if (other.ok()) return other;
+  }
+  return response;
 }
 
 // Maps each partition index to the partition's leader and leader epoch. `metadata` must describe a single topic.
@@ -369,6 +389,18 @@ absl::StatusOr<ClusterClient::Statuses<TopicPartition>> ClusterClient::SendToLea
       send);
 }
 
+absl::StatusOr<ClusterClient::Statuses<TopicPartition>> ClusterClient::SendToBroker(
+    NodeId broker, const std::vector<TopicPartition>& partitions, Effect effect, SendBatch<TopicPartition> send) {
+  const auto locate = [&](const Server& bootstrap, const auto& pending) -> absl::StatusOr<Locations<TopicPartition>> {
+    const absl::StatusOr<Server> server = Resolve(Route::Broker(broker), bootstrap);
+    if (!server.ok()) return server.status();
+    Locations<TopicPartition> locations;
+    for (const TopicPartition& partition : pending) locations.emplace(partition, server);
+    return locations;
+  };
+  return Scatter(partitions, effect, locate, send);
+}
+
 absl::StatusOr<ClusterClient::Statuses<std::string>> ClusterClient::SendToCoordinators(
     CoordinatorType type, const std::vector<std::string>& keys, Effect effect, SendBatch<std::string> send) {
   return Scatter(
@@ -456,8 +488,10 @@ absl::StatusOr<wire::MetadataResponse> ClusterClient::FetchMetadata(
     request.topics.emplace();
     for (const std::string& name : *topics) request.topics->push_back({Uuid(), name});
   }
-  return connections_.Exchange<wire::MetadataResponse>(server, std::move(request),
-                                                       {.oldest = kVersionWithoutAutoCreation});
+  const Versions versions{.oldest = kVersionWithoutAutoCreation};
+  if (topics.has_value() && !topics->empty())
+    return AskWhoLeads<wire::MetadataResponse>(*this, server, request, versions);
+  return connections_.Exchange<wire::MetadataResponse>(server, std::move(request), versions);
 }
 
 absl::StatusOr<std::map<NodeId, Server>> ClusterClient::FetchBrokers(const Server& server) {
@@ -516,8 +550,8 @@ absl::StatusOr<ClusterClient::Locations<std::string>> ClusterClient::FindCoordin
       coordinators.emplace(keys[i], missing);
       request.coordinator_keys.push_back(keys[i]);
     }
-    const auto response = connections_.Exchange<wire::FindCoordinatorResponse>(server, std::move(request),
-                                                                               {.oldest = kVersionWithBatches});
+    const auto response =
+        AskWhoLeads<wire::FindCoordinatorResponse>(*this, server, request, {.oldest = kVersionWithBatches});
     if (!response.ok()) return response.status();
     for (const wire::FindCoordinatorResponse::Coordinator& found : response->coordinators) {
       const auto wanted = coordinators.find(found.key);

@@ -139,6 +139,9 @@ class ClusterClient {
                                                          SendBatch<TopicPartition> send);
   absl::StatusOr<Statuses<std::string>> SendToCoordinators(CoordinatorType type, const std::vector<std::string>& keys,
                                                            Effect effect, SendBatch<std::string> send);
+  // Like SendToLeaders, but all partitions go to `broker`.
+  absl::StatusOr<Statuses<TopicPartition>> SendToBroker(NodeId broker, const std::vector<TopicPartition>& partitions,
+                                                        Effect effect, SendBatch<TopicPartition> send);
 
   // Calls `list` once for each unfenced broker. The function `list` is expected to fetch the groups or transactions
   // that the broker coordinates. If a partition of __consumer_offsets or __transaction_state gets a new leader between

@@ -176,7 +176,9 @@ absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admi
 TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs& args) {
   const absl::StatusOr<std::vector<TopicPartition>> partitions = PartitionsToSearch(admin, args);
   if (!partitions.ok()) return partitions.status();
-  const auto results = partitions->empty() ? std::vector<PartitionProducers>() : admin.DescribeProducers(*partitions);
+  const auto results = partitions->empty()       ? std::vector<PartitionProducers>()
+                       : args.broker.has_value() ? admin.DescribeProducersOnBroker(NodeId(*args.broker), *partitions)
+                                                 : admin.DescribeProducers(*partitions);
   if (!results.ok()) return OfRead(results.status());
   // Count before the listing, because a coordinator that returns in the meantime may be absent from it.
   const int64_t offline = CountOfflineCoordinators(admin);
@@ -262,7 +264,7 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
   add_partition(add("describe-producers", "List the producers of a partition", DescribePartitionProducers), true);
   CLI::App* find = add_partition(
       add("find-hanging", "Find open transactions that no coordinator will end", FindHangingTransactions), false);
-  find->add_option("--broker-id", args->broker, "Only in partitions with a replica on this broker")
+  find->add_option("--broker-id", args->broker, "Search this broker's replicas, instead of the leaders")
       ->type_name("ID")
       ->transform(WholeNumber(0, INT32_MAX));
   find->add_option("--max-transaction-timeout", args->timeout_max_minutes,

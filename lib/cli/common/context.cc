@@ -47,6 +47,11 @@ unsigned LeadingBidiControl(absl::string_view text) {
   return is_control ? 0x2000u | (second & 0x3fu) << 6 | (third & 0x3fu) : 0u;
 }
 
+// The library marks the failure of an OAuth issuer, which otherwise looks like an unreachable node.
+constexpr absl::string_view kIssuerFailureMark = "quorate.dev/issuer-failure";
+
+bool IsIssuerFailure(const absl::Status& status) { return status.GetPayload(kIssuerFailureMark).has_value(); }
+
 }  // namespace
 
 std::string ShownText(absl::string_view text) {
@@ -107,6 +112,7 @@ void Warn(const Context& context, absl::string_view message) {
 }
 
 std::string RemedyFor(const absl::Status& status) {
+  if (IsIssuerFailure(status)) return "";  // the node isn't at fault
   if (KafkaErrorOf(status) == kafka_errors::kInvalidReplicationFactor) {
     return "Start more brokers, or ask for fewer copies with --replication-factor";
   }
@@ -160,7 +166,7 @@ std::string RemedyFor(const absl::Status& status) {
 
 absl::Status OfRead(const absl::Status& status) {
   std::optional<StatusDetail> detail = DetailOf(status);
-  if (status.ok() || !detail) return status;
+  if (status.ok() || !detail || IsIssuerFailure(status)) return status;
   detail->outcome = Outcome::kNotApplied;
   return MakeError(*detail, status.message());
 }

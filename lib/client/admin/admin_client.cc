@@ -232,6 +232,10 @@ class KafkaAdminClient final : public Recognizable<KafkaAdminClient, AdminClient
   Results<PartitionProducers> DescribeProducers(const std::vector<TopicPartition>& partitions) override {
     return client::DescribeProducers(cluster_, partitions);
   }
+  Results<PartitionProducers> DescribeProducersOnBroker(NodeId broker,
+                                                        const std::vector<TopicPartition>& partitions) override {
+    return client::DescribeProducers(cluster_, partitions, broker);
+  }
   absl::Status AbortTransaction(const TopicPartition& partition, const ProducerDescription& producer) override {
     return client::AbortTransaction(cluster_, partition, producer);
   }

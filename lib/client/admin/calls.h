@@ -145,7 +145,9 @@ absl::Status DeleteShareGroupOffsets(ClusterClient& cluster, const std::string& 
 // transactions.cc
 Results<TransactionListing> ListTransactions(ClusterClient& cluster, const TransactionFilter& filter);
 Results<TransactionDescription> DescribeTransactions(ClusterClient& cluster, const std::vector<std::string>& ids);
-Results<PartitionProducers> DescribeProducers(ClusterClient& cluster, const std::vector<TopicPartition>& partitions);
+// Asks `broker`, or else the partitions' leaders.
+Results<PartitionProducers> DescribeProducers(ClusterClient& cluster, const std::vector<TopicPartition>& partitions,
+                                              std::optional<NodeId> broker = std::nullopt);
 absl::Status AbortTransaction(ClusterClient& cluster, const TopicPartition& partition,
                               const ProducerDescription& producer);
 

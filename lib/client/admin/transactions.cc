@@ -106,13 +106,14 @@ Results<TransactionDescription> DescribeTransactions(ClusterClient& cluster, con
   return descriptions;
 }
 
-Results<PartitionProducers> DescribeProducers(ClusterClient& cluster, const std::vector<TopicPartition>& partitions) {
+Results<PartitionProducers> DescribeProducers(ClusterClient& cluster, const std::vector<TopicPartition>& partitions,
+                                              std::optional<NodeId> broker) {
   using Statuses = ClusterClient::Statuses<TopicPartition>;
   std::map<TopicPartition, std::vector<ProducerDescription>> found;
-  const auto send = [&](const Server& leader, const std::vector<TopicPartition>& batch) -> absl::StatusOr<Statuses> {
+  const auto send = [&](const Server& server, const std::vector<TopicPartition>& batch) -> absl::StatusOr<Statuses> {
     wire::DescribeProducersRequest request;
     for (const auto& [topic, indexes] : ByTopic(batch)) request.topics.push_back({topic, indexes});
-    const auto response = cluster.connections().Exchange<wire::DescribeProducersResponse>(leader, std::move(request));
+    const auto response = cluster.connections().Exchange<wire::DescribeProducersResponse>(server, std::move(request));
     if (!response.ok()) return response.status();
     Statuses statuses;
     for (const auto& topic : response->topics) {
@@ -129,7 +130,8 @@ Results<PartitionProducers> DescribeProducers(ClusterClient& cluster, const std:
     }
     return statuses;
   };
-  const auto statuses = cluster.SendToLeaders(partitions, Effect::kNone, send);
+  const auto statuses = broker.has_value() ? cluster.SendToBroker(*broker, partitions, Effect::kNone, send)
+                                           : cluster.SendToLeaders(partitions, Effect::kNone, send);
   if (!statuses.ok()) return statuses.status();
   std::vector<PartitionProducers> results;
   for (const TopicPartition& partition : partitions)
