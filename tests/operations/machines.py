@@ -177,7 +177,7 @@ def outdated_entry() -> None:
 
 
 def certificates_for_names() -> None:
-    """Only the first node's listed address is in the certificate."""
+    """Each node lists its own address, but only the first one's is in the certificate."""
     with three_nodes(PROGRAM, {}, Machines) as nodes:
         nodes.share_names()
         key, certificate = nodes.folder / "key.pem", nodes.folder / "certificate.pem"
@@ -189,6 +189,8 @@ def certificates_for_names() -> None:
             nodes.settings[node] |= {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL",
                                      "ssl.keystore.type": "PEM", "ssl.keystore.location": key,
                                      "ssl.truststore.type": "PEM", "ssl.truststore.location": certificate}
+            nodes.settings[node]["controller.quorum.voters"] = ",".join(
+                f"{voter}@{(LISTED if voter in (1, node) else NAMED)[voter - 1]}" for voter in IDS)
         nodes.format(*IDS)
         nodes.start(*IDS)
         nodes.let_each_lead([LISTED[0], *NAMED[1:]])
