@@ -264,6 +264,10 @@ class FakeAdmin final : public AdminClient {
     }
     return results;
   }
+  absl::StatusOr<std::vector<PartitionProducers>> DescribeProducersOnBroker(
+      NodeId, const std::vector<TopicPartition>& asked) override {
+    return DescribeProducers(asked);
+  }
   absl::Status AbortTransaction(const TopicPartition&, const ProducerDescription& producer) override {
     std::erase_if(cluster_->producers, [&](const auto& one) { return one.producer_id == producer.producer_id; });
     return absl::OkStatus();
