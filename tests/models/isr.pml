@@ -6,18 +6,18 @@
 // the timeout after a crash, added replicas and unclean elections aren't modelled. A removal without a new member comes
 // when one that stays has begun to lead, so the step "is preferred" and lost_record cover the removal of all others.
 //
-// Properties, checked whenever a replica begins to lead:
-// * incomplete_leader: it lacks a committed record, although no election was marked as lossy. Two hidden losses excuse
-//   that, because they may have hit all members.
+// Properties, checked whenever a replica begins to lead. Their excuses are those of docs/manual/guarantees.md:
+// * incomplete_leader: it lacks a committed record, although no election was marked as lossy. That is excused only if no
+//   replica had the record at the election, and restarts had hidden a loss of each member of the ISR and the ELR.
 // * lost_record: it lacks a record that another replica still has, and that a leader has committed together with one of
 //   its own. That holds even after a lossy election.
-// * replaced_record, checked at the election: it lacks any committed record that the best member has reported.
+// * replaced_record, checked at the election: it lacks any committed record that a member has. That is excused only in a
+//   lossy election, if its log is longer than that member's, and it reports neither the record's epoch nor an earlier one.
 //
 // Assumptions:
 // * The metadata log is right, so the controller is one process that forgets nothing.
 // * A log loses a suffix, or all of itself. A leader's application reports that before it writes again.
-// * A report lists all epochs of its log.
-// * At most UNSEEN times, a log is shortened and a restart hides it: by default, every time. Any number of logs may vanish.
+// * A report lists the last epochs of its log, at least one. The reports of one election have the same limit.
 // * A deposed leader works on until it learns of that, but no longer than until its successor begins.
 //
 // With LATE=1, each node learns the metadata late, and may skip versions; otherwise all learn them at once. A leader hears
@@ -25,12 +25,12 @@
 // proposal or report takes effect any time later, or never. The controller may fence any brokers at any time.
 //
 // Bounds: RECORDS writes, leader epochs up to EPOCHS (a time without a leader is one too), LOSSES and RESTARTS.
-// MIN_ISR is min.insync.replicas.
+// MIN_ISR is min.insync.replicas. The excuse of replaced_record takes three records, and that of incomplete_leader two losses.
 //
 // small: RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
 // large: RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=3
 // large: RECORDS=2 EPOCHS=2 LOSSES=1 RESTARTS=1
-// large: RECORDS=2 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
+// large: RECORDS=3 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
 // large: RECORDS=2 EPOCHS=3 LOSSES=1 RESTARTS=0 MIN_ISR=1
 // large: RECORDS=1 EPOCHS=4 LOSSES=1 RESTARTS=1
 // large: RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1 LATE=1
@@ -38,17 +38,19 @@
 //   test: tests/shards/lost_logs_test.cc: A follower that has lost records doesn't lead, until it has them again
 // breaks incomplete_leader: NO_LASTING_PROMISE RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=0
 //   test: tests/shards/log_memory_test.cc: A lower acknowledgement takes no promise back
-// breaks incomplete_leader: NO_BLANK_CHECK RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2 UNSEEN=0
+// breaks incomplete_leader: NO_BLANK_CHECK RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
 //   test: tests/shards/lost_logs_test.cc: Eligible replicas that restart without their logs lose their places
 // breaks lost_record: NO_CONFIRMED_REMOVAL RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=0
 //   test: tests/shards/lost_logs_test.cc: A reassignment removes no copy while a replica that stays has lost its log
-// breaks incomplete_leader: NO_COMPARISON RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
+// breaks replaced_record: NO_COMPARISON RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
 //   test: tests/controller/log_recovery_test.cc: an eligible replica with a torn write leads only after a comparison
 // breaks replaced_record: NO_DIVERGENCE_CHECK RECORDS=2 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
 //   test: tests/shards/lost_logs_test.cc: A deposed leader's records don't replace older ones that its successor has committed
+// breaks replaced_record: NO_LENGTH_CHECK RECORDS=2 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
+//   test: tests/shards/lost_logs_test.cc: A deposed leader's records don't replace older ones that its successor has committed
 // breaks lost_record: NO_LAST_EPOCH RECORDS=2 EPOCHS=3 LOSSES=1 RESTARTS=0 MIN_ISR=1
 //   test: tests/controller/log_recovery_test.cc: if all brokers may have lost data, the most complete log wins once all brokers have reported
-// breaks incomplete_leader: NO_STANDING_WATERMARK RECORDS=1 EPOCHS=2 LOSSES=0 RESTARTS=0
+// breaks replaced_record: NO_STANDING_WATERMARK RECORDS=1 EPOCHS=2 LOSSES=0 RESTARTS=0
 //   test: tests/partition/isr_rules_test.cc: nothing commits while a replica outside the ISR is eligible
 // breaks incomplete_leader: NO_PROPOSED_MEMBERS RECORDS=1 EPOCHS=1 LOSSES=0 RESTARTS=0
 //   test: tests/partition/isr_rules_test.cc: a commit waits for a follower whose admission is undecided
@@ -58,7 +60,7 @@
 //   test: tests/partition/isr_rules_test.cc: a deposed leader's record doesn't count for another one at its offset
 // breaks incomplete_leader: NO_BROKER_EPOCH RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=1
 //   test: tests/controller/log_recovery_test.cc: a follower isn't admitted for what it acknowledged before its restart
-// breaks lost_record: NO_THIRD_LOG RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
+// breaks incomplete_leader: NO_THIRD_LOG RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
 //   test: tests/controller/log_recovery_test.cc: two restarted logs of an application don't vouch for each other
 
 #ifndef MIN_ISR
@@ -66,9 +68,6 @@
 #endif
 #ifndef LATE
 #define LATE 0
-#endif
-#ifndef UNSEEN
-#define UNSEEN LOSSES
 #endif
 
 // A set of replicas is a bit mask.
@@ -89,6 +88,7 @@ byte before[RECORDS + 1];
 byte prefix[RECORDS + 1];  // the set of records in the log that ends with this one
 #define HAS(log, record) ((prefix[log] & prefix[record]) == prefix[record])
 #define LENGTH(log) SIZE(prefix[log] >> 1)
+byte epoch_of[RECORDS + 1];  // an epoch goes by the number of its first record
 
 // The controller.
 byte epoch, leader, isr = ALL, elr, lossy_epoch;
@@ -114,9 +114,11 @@ byte restarted, proposed_restarted;  // since their acknowledgements; since thos
 // The checker.
 byte committed;
 byte answered;  // the set of records that were committed in their own epochs
-byte losses, restarts, unseen;
-byte me, learners;  // within one step
-hidden byte incomplete_leader, lost_record, replaced_record, i, best, member, rivals, equals, waits_for;
+byte losses, restarts;
+byte shrunk;                // the members whose restarts hide a loss
+byte me, learners, listed;  // within one step
+hidden byte incomplete_leader, lost_record, replaced_record, i, k, best, member, rivals, equals, waits_for, first;
+#define SURVIVORS (prefix[last[0]] | prefix[last[1]] | prefix[last[2]])
 
 // ---- The controller ----
 
@@ -180,22 +182,53 @@ inline find_best(set) {
 #else
 #define MAY_ELECT (trusted & PLACES || IS_COMPARED)
 #endif
+#define IS_PROVEN (equals & PLACES && SIZE(PLACES) > 1)
+
+// Leaves in `first` the last record of the first epoch that the report of `log` lists.
+inline find_first_listed(log) {
+  first = log;
+  for (k : 2 .. listed) { first = (before[epoch_of[first]] -> before[epoch_of[first]] : first) }
+  skip
+}
+
+// Nothing is known about the epochs before a report's first one. Otherwise the epochs' ends show where logs diverge.
+#ifdef NO_LENGTH_CHECK
+#define MAY_CONTINUE(log) (epoch_of[first] > epoch_of[member] || HAS(log, member))
+#else
+#define MAY_CONTINUE(log) (epoch_of[first] > epoch_of[member] -> LENGTH(first) > LENGTH(member) : HAS(log, member))
+#endif
+
+// `winner` is a reported log. The members still have their places.
+inline check_election(winner, is_lossy) {
+  find_first_listed(winner);
+  for (i : 0 .. 2) {
+    replaced_record = (IN(PLACES, i) -> prefix[committed] & prefix[last[i]] & ~prefix[winner] : 0);
+    for (k : 1 .. RECORDS) {
+      if :: is_lossy && LENGTH(winner) > LENGTH(last[i]) && epoch_of[first] > epoch_of[k] -> DROP(replaced_record, k) :: else fi
+    }
+    assert(!replaced_record)
+  }
+  do :: PLACES && !(PLACES & ~shrunk) && prefix[committed] & ~SURVIVORS -> committed = before[committed] :: else -> break od;
+  skip
+}
 
 inline elect() {
   if
-  :: trusted & PLACES -> equals = trusted & PLACES
+  :: trusted & PLACES -> equals = trusted & PLACES; check_election(reported[FIRST(equals)], false)
   :: else ->
     find_best(reporters & PLACES);
     member = (equals -> reported[FIRST(equals)] : 0);
     rivals = reporters;
 #ifndef NO_DIVERGENCE_CHECK
-    for (i : 0 .. 2) { if :: !IN(PLACES, i) && !HAS(reported[i], member) -> DROP(rivals, i) :: else fi }
+    for (i : 0 .. 2) {
+      find_first_listed(reported[i]);
+      if :: !IN(PLACES, i) && !MAY_CONTINUE(reported[i]) -> DROP(rivals, i) :: else fi
+    }
 #endif
     find_best(rivals);
-    replaced_record = prefix[committed] & prefix[member] & ~prefix[reported[FIRST(equals)]];
-    assert(!replaced_record);
+    check_election(reported[FIRST(equals)], !IS_PROVEN);
     if
-    :: equals & PLACES && SIZE(PLACES) > 1 -> equals = equals & PLACES
+    :: IS_PROVEN -> equals = equals & PLACES
     :: else -> isr = 0; elr = 0; lossy_epoch = epoch + 1; printf("  the election is lossy\n")
     fi
   fi;
@@ -231,6 +264,7 @@ inline check_log(r) {
 
 inline learn(r) {
   if :: leader != NOBODY && IN(isr, r) -> DROP(doubted, r) :: else fi;
+  shrunk = shrunk & doubted & PLACES;
   if
   :: seen[r] != epoch ->
     if :: lossy_epoch > seen[r] -> promised_before[r] = 0; DROP(resigning, r) :: else fi;
@@ -263,12 +297,12 @@ inline report(r) {
 // ---- Leading and following ----
 
 inline keeps_records(r) {
-  lost_record = answered & ~prefix[last[r]] & (prefix[last[0]] | prefix[last[1]] | prefix[last[2]]);
+  lost_record = answered & ~prefix[last[r]] & SURVIVORS;
   assert(!lost_record)
 }
 
 inline lead(r) {
-  incomplete_leader = !HAS(last[r], committed) && lossy_epoch <= acting_epoch && unseen < 2;
+  incomplete_leader = !HAS(last[r], committed) && lossy_epoch <= acting_epoch;
   assert(!incomplete_leader);
   keeps_records(r);
   do :: !HAS(last[r], committed) -> committed = before[committed] :: else -> break od;
@@ -337,11 +371,9 @@ inline lose(r, rest) {
   if :: acting == r -> ADD(resigning, r); stop_leading() :: else fi
 }
 
-#define HIDES_LOSS(r) (!IN(missing, r) && last[r] < PROMISED(r))
-
 inline restart(r) {
   restarts++;
-  unseen = unseen + HIDES_LOSS(r);
+  if :: !IN(missing, r) && last[r] < PROMISED(r) -> ADD(shrunk, r) :: else fi;
   fence(BIT(r));
   DROP(reporters, r); DROP(trusted, r); reported[r] = 0;
   restarted = restarted | (acknowledged[r] -> BIT(r) : 0);
@@ -367,7 +399,8 @@ inline step_of_replica() {
     }
   :: d_step {
       acting == me && written < RECORDS ->
-      written++; before[written] = last[me]; prefix[written] = prefix[last[me]] | BIT(written); last[me] = written;
+      written++; before[written] = last[me]; prefix[written] = prefix[last[me]] | BIT(written);
+      epoch_of[written] = (last[me] == began -> written : epoch_of[last[me]]); last[me] = written;
       printf("%d writes record %d\n", me, written); promise(me)
     }
   :: d_step {
@@ -384,14 +417,8 @@ inline step_of_replica() {
     }
   :: d_step { leader == NOBODY && seen[me] == epoch -> printf("%d reports log %d\n", me, last[me]); report(me) }
   :: d_step { losses < LOSSES && last[me] -> printf("%d loses its log\n", me); lose(me, 0); ADD(missing, me) }
-  :: d_step {
-      losses < LOSSES && last[me] && unseen + IN(doubted, me) <= UNSEEN ->
-      printf("%d loses its last record\n", me); unseen = unseen + IN(doubted, me); best = before[last[me]]; lose(me, best)
-    }
-  :: d_step {
-      epoch < EPOCHS && written && restarts < RESTARTS && unseen + HIDES_LOSS(me) <= UNSEEN ->
-      printf("%d restarts\n", me); restart(me)
-    }
+  :: d_step { losses < LOSSES && last[me] -> printf("%d loses its last record\n", me); best = before[last[me]]; lose(me, best) }
+  :: d_step { epoch < EPOCHS && written && restarts < RESTARTS -> printf("%d restarts\n", me); restart(me) }
   :: d_step {
       epoch < EPOCHS && IN(resigning & PLACES, me) && leader != NOBODY && seen[me] == epoch ->
       printf("%d resigns\n", me);
@@ -421,7 +448,9 @@ active proctype Partition() {
   :: atomic {
       GOES_ON ->
       if
-      :: d_step { leader == NOBODY && MAY_ELECT -> printf("the controller elects\n"); elect() }
+      :: leader == NOBODY && MAY_ELECT ->
+        select(listed : 1 .. RECORDS);
+        d_step { printf("the controller elects; reports list %d epochs\n", listed); elect() }
       :: d_step { MAY_ACCEPT -> printf("the controller accepts the proposal\n"); set_isr(proposal) }
       :: if :: me = 0 :: me = 1 :: me = 2 fi; step_of_replica()
       :: d_step { is_informed && proposed_restarted -> printf("the controller refuses\n"); proposal = 0; proposed_restarted = 0 }
@@ -430,7 +459,7 @@ active proctype Partition() {
       d_step {
         for (me : 0 .. 2) { if :: !LATE || IN(learners, me) -> learn(me) :: else fi }
         if :: acting != NOBODY -> commit() :: else fi;
-        me = 0; learners = 0
+        me = 0; learners = 0; listed = 0
       }
     }
   od
