@@ -10,6 +10,7 @@
 #include "raft/epoch_gaps.h"
 #include "raft/probes.h"
 #include "raft/quorum_notes.h"
+#include "raft/vote_rules.h"
 
 namespace quorate::raft {
 namespace {
@@ -433,7 +434,8 @@ std::string History::DescribeBlankVoters() const {
   if (blank.empty()) return "";
   const std::string who = absl::StrCat(blank.size() == 1 ? "node " : "nodes ", absl::StrJoin(blank, ", "));
   const size_t majority = MajorityOf(voters.size());
-  if (exists && (blank.size() >= majority || (replaced > 0 && voters.size() - blank.size() < majority))) {
+  if (exists &&
+      (blank.size() >= BlankVotersThatBlock(voters) || (replaced > 0 && voters.size() - blank.size() < majority))) {
     return absl::StrCat(
         "too many voters (", who,
         ") started empty although the quorum exists, so committed records may be lost: bring their disks back, or ",

@@ -175,7 +175,8 @@ void Membership::UpdateNotes(Leader& role) {
   const int32_t host_version = role.host_version.value_or(voters.notes().host_version);
   const bool closes = role.closes_membership && !voters.notes().is_closed;
   const bool ends_restore = voters.notes().awaits_majority && state_.HasListedMajority();  // M-94
-  if (!ends_restore && !lacks_id && !closes && host_version == voters.notes().host_version &&
+  const bool gives_up_growth = voters.notes().may_grow && !role.change.has_value();        // M-48
+  if (!ends_restore && !gives_up_growth && !lacks_id && !closes && host_version == voters.notes().host_version &&
       role.level <= voters.notes().level)
     return;
   if (state_.high_watermark <= role.epoch_start || state_.committed_voters() != nullptr || transfers_.transferring())
@@ -184,9 +185,15 @@ void Membership::UpdateNotes(Leader& role) {
   notes.host_version = host_version;
   notes.is_closed |= closes;
   if (ends_restore) notes.awaits_majority = false;
+  if (gives_up_growth) notes.may_grow = false;
   notes.level = std::max(notes.level, role.level);
   if (lacks_id)
     notes.history = state_.is_bound() ? state_.history() : DrawHistoryId(HistoryOrigin::kAdopted, state_.random);
+  AppendNotes(role, notes);
+}
+
+void Membership::AppendNotes(Leader& role, const QuorumNotes& notes) {
+  const VoterSet& voters = state_.voters_in_force();
   const std::string record = EncodeVoters(VoterSet(voters.voters(), voters.removed(), notes));
   const absl::StatusOr<Offset> appended = leading_.AppendAsLeader(role, BatchKind::kControl, {record}, /*wall_ms=*/0);
   QUORATE_INVARIANT(appended.ok(), appended.status().message());
@@ -280,6 +287,13 @@ void Membership::AppendVoters(Leader& role) {
   const std::vector<Voter>* const committed = state_.committed_voters();
   const bool awaits_notes = committed != nullptr && *committed == state_.voters_in_force().voters();
   role.change->is_held = role.holds_control_records || awaits_notes;
+  // M-48: half of an even number of voters commit with a newcomer, so most of them must first know that one may come.
+  if (QuorumNotes notes = state_.voters_in_force().notes();
+      !role.change->is_held && !notes.may_grow && role.change->change.kind == VoterChange::Kind::kAdd &&
+      state_.voters_in_force().size() % 2 == 0 && state_.config.keeps_history) {
+    notes.may_grow = role.change->is_held = true;
+    AppendNotes(role, notes);
+  }
   if (role.change->is_held) {
     if (role.change->phase == Phase::kProbing) role.change->phase = Phase::kCatchingUp;
     return;

@@ -52,6 +52,7 @@ class Membership {
   void StepCatchUp(Leader& role);
   void AppendVoters(Leader& role);
   void UpdateNotes(Leader& role);
+  void AppendNotes(Leader& role, const QuorumNotes& notes);
   void NameContestedSeat(Leader& role);
   void UpdateSelf(Leader& role);
   void FinishChange(Leader& role);

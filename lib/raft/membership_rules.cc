@@ -257,6 +257,7 @@ VoterSet Changed(const VoterSet& voters, const VoterChange& change) {
   QuorumNotes notes = voters.notes();
   const ReplicaKey& key = change.voter.key;
   std::erase(notes.replaced, key);
+  notes.may_grow = false;
   switch (change.kind) {
     case VoterChange::Kind::kAdd:
       std::erase_if(next, [&](const Voter& voter) { return voter.key.id == key.id; });  // nobody, or M-37

@@ -17,7 +17,7 @@ constexpr NodeId kNoteNode{INT32_MAX};
 constexpr uint64_t kNoteTag = 0x51524E00, kNoteTagMask = 0xFFFFFF00, kNoteTypeMask = 0xFF;
 constexpr uint64_t kHostVersionNote = 4, kReplacedNote = 5, kLevelNote = 6;
 constexpr uint64_t kClosedNote = 9;
-constexpr uint64_t kStateNote = 7, kStatePrecedesLog = 1, kAwaitsMajority = 2;
+constexpr uint64_t kStateNote = 7, kStatePrecedesLog = 1, kAwaitsMajority = 2, kMayGrow = 4;
 constexpr uint64_t kEpochNote = 8, kSessionsEndNote = 10;
 
 bool IsNote(const ReplicaKey& key) {
@@ -83,6 +83,7 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed) {
     if (type == kStateNote) {
       notes.state_precedes_log = (value.high() & kStatePrecedesLog) != 0;
       notes.awaits_majority = (value.high() & kAwaitsMajority) != 0;
+      notes.may_grow = (value.high() & kMayGrow) != 0;
     }
     if (type < kHostVersionNote) notes.parent = std::exchange(notes.history, HistoryId(value));
   }
@@ -103,8 +104,8 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
   }
   if (notes.is_closed) entries.push_back(MakeNote(kClosedNote, 1));
   if (notes.sessions_end > Epoch(0)) entries.push_back(MakeNote(kSessionsEndNote, notes.sessions_end.value()));
-  const uint64_t state =
-      (notes.state_precedes_log ? kStatePrecedesLog : 0) | (notes.awaits_majority ? kAwaitsMajority : 0);
+  const uint64_t state = (notes.state_precedes_log ? kStatePrecedesLog : 0) |
+                         (notes.awaits_majority ? kAwaitsMajority : 0) | (notes.may_grow ? kMayGrow : 0);
   if (state != 0) entries.push_back(MakeNote(kStateNote, state));
   if (notes.host_version > 0) entries.push_back(MakeNote(kHostVersionNote, notes.host_version));
   if (notes.level > 0) entries.push_back(MakeNote(kLevelNote, notes.level));

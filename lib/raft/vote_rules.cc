@@ -64,6 +64,11 @@ bool GrantsVote(const CoreState& state, const Message& message, const VoteReques
   return !state.is_bound() || message.standing->history == state.history();
 }
 
+size_t BlankVotersThatBlock(const VoterSet& voters) {
+  // M-48: half of these voters may have committed records with a newcomer that this log doesn't know.
+  return voters.notes().may_grow ? (voters.size() + 1) / 2 : MajorityOf(voters.size());
+}
+
 RoundResult CountGrants(const CoreState& state, const VoteTally& tally) {
   const bool is_candidate = state.As<Candidate>() != nullptr;
   if (!QUORATE_INVARIANT(is_candidate || state.As<Prospective>() != nullptr, "epoch=", state.epoch.value()) ||
@@ -85,7 +90,8 @@ RoundResult CountGrants(const CoreState& state, const VoteTally& tally) {
 
   // M-43: a majority grants, without the blank voters. Or all grant, and the blank ones are no majority. Each committed
   // record is then on an intact voter, and this log is no worse than that voter's.
-  const bool is_elected = intact >= majority || (all_grant && forgetful < majority);
+  const bool is_elected =
+      intact >= majority || (all_grant && forgetful < BlankVotersThatBlock(state.voters_in_force()));
   // a replica whose log has lost its end needs every voter to show that it hasn't had those records.
   // What is left of its log may name it as the sole voter, and then nobody has shown anything.
   const bool all_deny = all_grant && forgetful == 0 && !state.voters_in_force().IsSoleVoter(state.config.self);

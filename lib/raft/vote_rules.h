@@ -5,6 +5,7 @@
 #ifndef QUORATE_RAFT_VOTE_RULES_H_
 #define QUORATE_RAFT_VOTE_RULES_H_
 
+#include <cstddef>
 #include <cstdint>
 
 #include "quorate/messages.h"
@@ -20,6 +21,9 @@ bool MissesLeader(const CoreState& state);
 // Decides a request for a vote or a pre-vote. This replica has entered the request's epoch. `announced` is the history
 // id that the candidate drew after it had heard from this process, or zero.
 bool GrantsVote(const CoreState& state, const Message& message, const VoteRequest& request, const HistoryId& announced);
+
+// So many blank voters prevent an election in which all voters grant.
+size_t BlankVotersThatBlock(const VoterSet& voters);
 
 enum class RoundResult : uint8_t { kOpen, kWon, kLost };
 

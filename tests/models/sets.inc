@@ -23,10 +23,12 @@
 
 // Each epoch owns SLOTS bits, one for each record that its leader may write, and a log is the set of its records. So
 // log 11 has two records of epoch 1 and one of epoch 2. The newer log (M-03) is the larger number, and a prefix is a subset.
-#define SLOTS 3
+#ifndef SLOTS
+#define SLOTS 3  // 4 needs EPOCHS below 4
+#endif
 #define SLOT(e, k) (((e) - 1) * SLOTS + (k))
 #define OF_EPOCH(e) ((BIT(SLOTS) - 1) << SLOT(e, 0))
-#define NEXT_SLOT(log, e) SLOT(e, HAS(log, SLOT(e, 0)) + HAS(log, SLOT(e, 1)))
+#define NEXT_SLOT(log, e) SLOT(e, COUNT(((log) & OF_EPOCH(e)) >> SLOT(e, 0)))
 #define IS_FULL(log, e) INCLUDES(log, OF_EPOCH(e))
 #define THROUGH(log, slot) ((log) & (BIT((slot) + 1) - 1))
 // A follower truncates to the common prefix, or else gets one more record.

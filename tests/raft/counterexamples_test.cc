@@ -107,6 +107,47 @@ TEST_CASE("M-43: a blank majority elects nobody, although all voters grant", "[r
   CHECK_FALSE(quorum.Elect(3, {1, 2, 3}));
 }
 
+TEST_CASE("M-48: a blank voter doesn't elect one that has missed the third voter", "[raft]") {
+  ScriptedQuorum quorum(2, Founding::kAll, /*spares=*/1);
+  REQUIRE(quorum.Elect(1, {1, 2}));
+  quorum.Run({1, 2, 3});
+  // Node 2 misses the addition, or everything since its request.
+  const bool is_away = GENERATE(false, true);
+  CAPTURE(is_away);
+  quorum.withholds = [&](const Message& message) {
+    return message.to.id == NodeId(2) && (is_away || quorum.core(1).voters().size() == 3);
+  };
+  const bool is_added = quorum.Change(1, {1, 2, 3}, VoterChange::Kind::kAdd, 3);
+  CHECK(is_added == !is_away);
+  CHECK(quorum.Write(1, {1, 3}, "r") == is_added);
+  quorum.withholds = nullptr;
+  quorum.Wipe(1);
+  quorum.Restart(2);
+  CHECK(quorum.Elect(2, {1, 2}) == !is_added);
+  CHECK_FALSE(quorum.LostRecord());
+  if (!is_added) return;
+  REQUIRE(quorum.Elect(3, {1, 2, 3}));
+  CHECK(quorum.RunUntil({1, 2, 3}, [&] { return quorum.Has(1, "r") && quorum.Has(2, "r"); }));
+}
+
+TEST_CASE("M-48: two voters survive a lost disk again once an addition is given up", "[raft]") {
+  ScriptedQuorum quorum(2, Founding::kAll, /*spares=*/1);
+  REQUIRE(quorum.Elect(1, {1, 2}));
+  quorum.Run({1, 2, 3});
+  quorum.withholds = [&](const Message& message) {
+    return message.from.id == NodeId(2) && quorum.core(1).committed_voters() != nullptr;
+  };
+  REQUIRE_FALSE(quorum.Change(1, {1, 2, 3}, VoterChange::Kind::kAdd, 3));
+  quorum.withholds = nullptr;
+  quorum.Restart(1);
+  REQUIRE(quorum.Elect(1, {1, 2}));
+  REQUIRE(quorum.Write(1, {1, 2}, "r"));
+  quorum.Wipe(1);
+  quorum.Restart(2);
+  CHECK(quorum.Elect(2, {1, 2}));
+  CHECK_FALSE(quorum.LostRecord());
+}
+
 TEST_CASE("M-44: a deposed leader doesn't end the blank state of an observer", "[raft]") {
   ScriptedQuorum quorum(4, Founding::kAll, /*spares=*/1);
   REQUIRE(quorum.Elect(1, {1, 2, 3, 4}));
