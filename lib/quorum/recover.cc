@@ -78,6 +78,7 @@ absl::Status StoreRecovery::Load() {
 }
 
 absl::Status StoreRecovery::FindSnapshot() {
+  is_check_old_ = false;
   for (snapshot_.reset(); !contents_.snapshots.empty(); contents_.snapshots.pop_back()) {
     const LogPosition newest = contents_.snapshots.back();
     absl::StatusOr<Snapshot> verified =
@@ -100,10 +101,18 @@ absl::Status StoreRecovery::FindSnapshot() {
                                     ". A later version of quorate wrote it: run that version on this node"));
     }
     // A disk that can't be read now may be readable later: only what is certainly wrong is given up.
-    if (ReasonOf(verified.status()) != Reason::kCorruption) return verified.status();
+    if (ReasonOf(verified.status()) != Reason::kCorruption && !absl::IsNotFound(verified.status()))
+      return verified.status();
     bad_.push_back({newest, verified.status()});
   }
   return absl::OkStatus();
+}
+
+// The wait for copies has no bound, and the snapshot may rot or vanish meanwhile. It may be large, so it is read again
+// only once the last gap is closed.
+absl::Status StoreRecovery::RecheckSnapshot() {
+  const bool is_whole = snapshot_.has_value() && Survey().ok() && damaged_.survey.gaps.empty() && !lacks_prefix();
+  return is_whole ? FindSnapshot() : absl::OkStatus();
 }
 
 absl::Status StoreRecovery::AddSnapshot(LogPosition id) {
@@ -140,6 +149,8 @@ std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
   }
   LogRepair* const repair = parts_.log->repair();
   if (repair == nullptr) return OpenUnrepairable();
+  if (absl::Status checked = is_check_old_ ? RecheckSnapshot() : absl::OkStatus(); !checked.ok()) return checked;
+  is_check_old_ = true;
   const LogPosition covered = snapshot().id;
   while (true) {
     repair->OpenOnlyIfWhole(covered.end);

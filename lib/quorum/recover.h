@@ -98,6 +98,7 @@ class StoreRecovery {
 
   absl::Status Load();
   absl::Status FindSnapshot();
+  absl::Status RecheckSnapshot();
   absl::Status Survey();
   std::optional<absl::StatusOr<RecoveredStores>> OpenUnrepairable();
   void AddPrefixGap();
@@ -108,6 +109,7 @@ class StoreRecovery {
 
   Parts parts_;
   bool loaded_ = false;
+  bool is_check_old_ = false;  // Open has returned since the snapshot was verified
   std::optional<ElectionState> election_;
   SnapshotStore::Contents contents_;  // without the bad ones
   std::optional<raft::RecoveredState::Snapshot> snapshot_;

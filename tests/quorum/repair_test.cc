@@ -384,6 +384,21 @@ TEST_CASE("repair: a member that starts without its snapshots gets a peer's snap
   cluster.AwaitRecords(2);
 }
 
+TEST_CASE("repair: a snapshot that rots or vanishes while the start waits for a copy is replaced") {
+  const bool remove = GENERATE(false, true);
+  const bool peer_has_trimmed = GENERATE(false, true);
+  CAPTURE(remove, peer_has_trimmed);
+  RottingCluster cluster(3);
+  cluster.SnapshotTwice(peer_has_trimmed ? std::vector{1, 2} : std::vector{1});
+  cluster.CrashAll();
+  cluster.Flip(1, static_cast<int>(cluster.written.size()) - 2);
+  cluster.Run(1);
+  REQUIRE(cluster.Metric(1, "damaged") == 1);
+  cluster.SpoilSnapshots(1, remove);
+  cluster.Run(2);
+  cluster.AwaitRepair(1);
+}
+
 TEST_CASE("repair: a founder doesn't lead alone when damage hides the later voters") {
   RottingCluster cluster(1);
   cluster.Run(cluster.AddMember());
