@@ -111,7 +111,23 @@ bool Disk::IsIn(unsigned mask, const std::string& path) {
   return directory.has_value() && (mask & MaskOf(directory)) != 0;
 }
 
+// The simulated file system renames only within a directory. No crash comes between the steps of this copy.
+absl::Status Disk::MoveTree(const std::string& from, const std::string& to) {
+  const absl::StatusOr<bool> is_directory = files_.IsDirectory(from);
+  if (!is_directory.ok()) return is_directory.status();
+  absl::Status status =
+      *is_directory ? files_.CreateDirectories(to) : files_.Open(to, OpenMode::kOpenOrCreate).status();
+  if (status.ok() && !*is_directory) files_.SetContents(to, files_.Contents(from));
+  for (const std::string& name : files_.List(from).value_or(std::vector<std::string>())) {
+    if (status.ok()) status = MoveTree(absl::StrCat(from, "/", name), absl::StrCat(to, "/", name));
+  }
+  if (!status.ok()) return status;
+  RemoveTree(from);
+  return files_.SyncDirectory(to.substr(0, to.rfind('/')));
+}
+
 absl::Status Disk::Rename(const std::string& from, const std::string& to) {
+  if (absl::EndsWith(from, ".restore") || absl::EndsWith(to, ".restore")) return MoveTree(from, to);
   if (absl::EndsWith(from, journal::kSpareSuffix)) ++recycled_segments_;
   absl::Status renamed = files_.Rename(from, to);
   // A moved segment may be hit before it gets its final name.

@@ -106,6 +106,7 @@ class Disk final : public FileSystem {
 
   static unsigned MaskOf(std::optional<size_t> directory) { return directory.has_value() ? 1u << *directory : ~0u; }
   static bool IsIn(unsigned mask, const std::string& path);
+  absl::Status MoveTree(const std::string& from, const std::string& to);
   void StepTrap(const std::string& path);
   void OnWrite(const std::string& path, absl::string_view bytes);
   std::vector<RecordId> RecordsIn(const std::string& path, absl::string_view bytes);

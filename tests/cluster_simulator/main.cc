@@ -106,7 +106,11 @@ Plan PlanOf(uint64_t seed, const Arguments& arguments) {
   if (arguments.far) return DrawFarPlan(seed);
   if (arguments.workers) return DrawWorkersPlan(seed);
   if (arguments.has_operator) return DrawOperatorPlan(seed);
-  if (arguments.raft) return DrawRaftPlan(seed);
+  if (arguments.raft) {
+    Plan plan = DrawRaftPlan(seed);
+    AddStoredState(&plan);
+    return plan;
+  }
   Plan plan = DrawPlan(seed);
   if (arguments.shards || arguments.shards_only) AddShards(&plan);
   if (arguments.shards_only) plan.has_kafka_clients = plan.transactions = false;

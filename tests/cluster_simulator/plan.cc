@@ -162,7 +162,9 @@ absl::string_view NameOf(EventKind kind) {
                                                  "change-controller",
                                                  "upgrade",
                                                  "stale-metadata",
-                                                 "lose-instance"};
+                                                 "lose-instance",
+                                                 "back-up-topic",
+                                                 "restore-topic"};
   return kNames[static_cast<size_t>(kind)];
 }
 
@@ -263,6 +265,24 @@ Plan DrawRaftPlan(uint64_t seed) {
   if (random.Below(8) == 0) insert(kLoseMajority);
   for (Event& event : plan.events) event.after = PickMillis(random, {0, 5, 100, 250, 250, 1000, 1000, 4000});
   return plan;
+}
+
+void AddStoredState(Plan* plan) {
+  using enum EventKind;
+  if (plan->seed % 6 != 1 && plan->seed % 6 != 3) return;  // the first kind is under strain too
+  Xoshiro random(plan->seed * 0x9e3779b97f4a7c15 + 10);
+  plan->has_databases = random.Below(3) != 0;
+  const uint64_t families = 1 + random.Below(3);  // one bit for each
+  plan->damages_replicas = (families & 1) != 0;
+  const auto insert = [&](uint64_t count, std::initializer_list<EventKind> kinds) {
+    for (; count > 0; --count) InsertEvent(Pick(random, kinds), 1, random, plan);
+  };
+  const EventKind of_state = plan->has_databases ? kRemoveFile : kFlipBit;
+  if (plan->damages_replicas)
+    insert(1 + random.Below(2), {kFlipBit, kFlipBit, kFlipSnapshot, kRemoveSnapshot, of_state, of_state});
+  if ((families & 2) == 0) return;
+  insert(2, {kBackUpTopic});
+  insert(Pick(random, {1u, 1u, 2u}), {kRestoreTopic});
 }
 
 Plan DrawOperatorPlan(uint64_t seed) {
@@ -380,13 +400,14 @@ std::string Describe(const Plan& plan) {
   }
   static constexpr std::array<absl::string_view, 4> kShapes = {"single", "combined", "dedicated", "members"};
   static constexpr std::array<absl::string_view, 3> kSetups = {"", " auto-join", " static"};
-  std::string text = absl::StrCat(
-      kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
-      plan.transactions ? " transactions" : "", plan.shards ? " shards" : "", plan.shares ? " shares" : "",
-      plan.moves ? " moves" : "", kSetups[static_cast<size_t>(plan.voter_setup)],
-      plan.founding_needs_all ? " founding=all" : "", plan.supervised ? " supervised" : "",
-      " directories=", plan.data_directories, " session=", absl::FormatDuration(plan.options.broker_session_timeout),
-      " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
+  std::string text =
+      absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
+                   plan.transactions ? " transactions" : "", plan.shards ? " shards" : "", plan.shares ? " shares" : "",
+                   plan.moves ? " moves" : "", plan.has_databases ? " databases" : "",
+                   kSetups[static_cast<size_t>(plan.voter_setup)], plan.founding_needs_all ? " founding=all" : "",
+                   plan.supervised ? " supervised" : "", " directories=", plan.data_directories,
+                   " session=", absl::FormatDuration(plan.options.broker_session_timeout),
+                   " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
   for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));
   return plan.workers || plan.raft ? text : absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
 }

@@ -123,6 +123,9 @@ enum class EventKind : uint8_t {
   // Only DrawRaftPlan draws these.
   kStaleMetadata,
   kLoseInstance,
+  // Only AddStoredState inserts these.
+  kBackUpTopic,
+  kRestoreTopic,
 };
 inline constexpr size_t kEventKinds = static_cast<size_t>(EventKind::kHeal) + 1;  // excludes the kinds after kHeal
 absl::string_view NameOf(EventKind kind);
@@ -157,12 +160,14 @@ struct Plan {
   // minimum.
   bool calms_down = false;
   bool transactions = false;
-  bool shards = false;        // the brokers host an application's topics too, and their clocks drift
-  bool shares = false;        // a share group reads the ordinary topics
-  bool moves = false;         // replicas move between their brokers' directories
-  bool workers = false;       // a Fleet carries out the events
-  bool raft = false;          // RunStore does
-  bool has_operator = false;  // RunOperator does instead
+  bool shards = false;            // the brokers host an application's topics too, and their clocks drift
+  bool shares = false;            // a share group reads the ordinary topics
+  bool moves = false;             // replicas move between their brokers' directories
+  bool workers = false;           // a Fleet carries out the events
+  bool raft = false;              // RunStore does
+  bool has_operator = false;      // RunOperator does instead
+  bool has_databases = false;     // the Raft groups' state machines are DiskStateMachines
+  bool damages_replicas = false;  // and so the groups scrub often
   bool has_kafka_clients = true;
   bool ends_after_recovery = false;
   bool hits_metadata = false;  // the plan may have events that hit the metadata log
@@ -189,6 +194,8 @@ Plan DrawFarPlan(uint64_t seed);
 Plan DrawWorkersPlan(uint64_t seed);
 // Sets `raft`.
 Plan DrawRaftPlan(uint64_t seed);
+// Gives a third of the plans of --raft databases, backups or damaged files.
+void AddStoredState(Plan* plan);
 // Also sets `has_operator`. Each event is one of the operator's tasks, or an outage.
 Plan DrawOperatorPlan(uint64_t seed);
 // Sets `shards`, and inserts the events.

@@ -33,9 +33,12 @@ Store::Store(Cluster* cluster)
   DeclaredTopic topic{.name = kStoreTopic};
   topic.partitions = Pick(random_, {1, 2, 2, 3});
   topic.replicas = 3;
-  topic.state_machines = [this](const ReplicaInfo& replica) { return ledger_.MakeMachine(replica); };
-  topic.configure_group = [bytes = Pick(random_, {1000u, 4000u, 1u << 20})](QuorumOptions& options) {
+  topic.state_machines = [this](const ReplicaInfo& replica) {
+    return ledger_.MakeMachine(replica, cluster_->plan().has_databases ? &At(replica.node.value()).disk() : nullptr);
+  };
+  topic.configure_group = [cluster, bytes = Pick(random_, {1000u, 4000u, 1u << 20})](QuorumOptions& options) {
     options.snapshots.log_bytes = bytes;
+    if (cluster->plan().damages_replicas) options.scrub_interval = kStoreScrubInterval;
   };
   for (int host = 1; host <= kStoreHosts; ++host) {
     StoreInstance& instance = instances_.emplace_back(host, topic, cluster);

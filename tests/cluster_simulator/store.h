@@ -4,6 +4,8 @@
 
 #include <deque>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +14,19 @@
 namespace quorate::cluster_simulator {
 
 inline constexpr char kStoreTopic[] = "carts";
+inline constexpr absl::Duration kStoreScrubInterval = absl::Seconds(2);  // in a plan that damages files
+
+// Runs the cluster until the response arrives. nullopt: there is none, or it has an error.
+template <typename Response, typename Request>
+std::optional<Response> AskInstance(Cluster& cluster, int host, const Request& request) {
+  const auto answer = std::make_shared<std::optional<std::optional<Response>>>();
+  cluster.Send<Response>(host, request, 0, absl::Seconds(10), [answer](const Response* response) {
+    answer->emplace();
+    if (response != nullptr && response->error_code == 0) **answer = *response;
+  });
+  cluster.Await([&] { return answer->has_value(); }, absl::Seconds(20));
+  return answer->value_or(std::nullopt);
+}
 
 class Store {
  public:
@@ -49,6 +64,7 @@ class Store {
   StoreInstance& At(int host) { return instances_[static_cast<size_t>(host) - 1]; }
   std::deque<StoreInstance>& instances() { return instances_; }
   StoreLedger& ledger() { return ledger_; }
+  [[nodiscard]] bool has_pending_calls() const { return pending_calls_ > 0; }
   void set_traffic(bool has_traffic) { has_traffic_ = has_traffic; }
 
  private:

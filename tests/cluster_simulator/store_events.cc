@@ -10,6 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "cluster_simulator/admin.h"
 #include "cluster_simulator/store.h"
+#include "cluster_simulator/store_backups.h"
+#include "cluster_simulator/store_damage.h"
 #include "cluster_simulator/store_load.h"
 #include "cluster_simulator/store_recoveries.h"
 #include "metadata/raft_groups.h"
@@ -112,6 +114,16 @@ class StoreEvents {
         return RecoverControllers(store_.At(1 + instance.host() % kLastControllerHost));
       case kRestoreBackups:
         return RecoverFromCopies(cluster_, store_, random_);
+      case kBackUpTopic:
+        backups_.TryBackUp();
+        return;
+      case kRestoreTopic:
+        return backups_.Restore();
+      case kFlipBit:
+      case kFlipSnapshot:
+      case kRemoveSnapshot:
+      case kRemoveFile:
+        return DamageReplicas(cluster_, store_, random_, kind);
       case kSnapshot:
         for (const StoreInstance& each : store_.instances()) {
           if (each.member() != nullptr) each.member()->node()->TakeSnapshot([](const absl::StatusOr<LogPosition>&) {});
@@ -289,6 +301,7 @@ class StoreEvents {
   Xoshiro random_{cluster_.plan().seed};
   Store store_;
   Admin admin_;
+  StoreBackups backups_{cluster_, store_, random_};
   bool has_lost_disk_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cluster_simulator/settings.h"
 #include "multiraft/host.h"
@@ -15,6 +16,7 @@ class StoreInstance::Sink final : public LogSink {
   [[nodiscard]] bool Enabled(LogLevel level) const override { return level != LogLevel::kDebug; }
   void Write(LogLevel level, absl::string_view component, absl::string_view line) override {
     if (!Enabled(level) || instance_->is_dying_) return;
+    if (absl::StartsWith(line, "event=replica_failed")) instance_->cluster_->report().Count(kReplicasHalted);
     instance_->Trace(absl::StrCat(component, " ", line));
   }
 

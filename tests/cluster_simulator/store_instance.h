@@ -13,6 +13,8 @@
 
 namespace quorate::cluster_simulator {
 
+inline constexpr char kReplicasHalted[] = "replicas halted";  // a count of the report
+
 class StoreInstance final : private ExecutorFactory {
  public:
   StoreInstance(int host, DeclaredTopic topic, Cluster* cluster);
@@ -42,7 +44,8 @@ class StoreInstance final : private ExecutorFactory {
   [[nodiscard]] bool is_gone() const { return is_gone_; }
   [[nodiscard]] bool is_frozen() const { return gate_.closed; }
   [[nodiscard]] bool has_left() const { return has_left_; }
-  // Of the last process; zero before the first.
+  // Of the last process; empty before the first.
+  [[nodiscard]] const std::string& groups_path() const { return groups_path_; }
   [[nodiscard]] DirectoryId groups_disk() const { return groups_disk_; }
   // Both are null unless the process runs.
   [[nodiscard]] ClusterMember* member() const { return member_.get(); }

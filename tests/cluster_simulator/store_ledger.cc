@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "metadata/raft_groups.h"
 #include "quorate/status.h"
+#include "testing/simulator/simulated_database.h"
 
 namespace quorate::cluster_simulator {
 
@@ -25,6 +26,7 @@ class StoreLedger::Counter final : public StateMachine {
 
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     if (ledger_->on_apply) ledger_->on_apply(records.size());
+    ledger_->OnState(*group_, count_);
     for (const CommittedRecord& record : records) {
       ledger_->OnApplied(*group_, ++count_, std::string(record.data), record.offset);
       if (record.result != nullptr) *record.result = Query("");
@@ -42,6 +44,7 @@ class StoreLedger::Counter final : public StateMachine {
     const absl::StatusOr<std::optional<absl::string_view>> record = records.Next();
     if (!record.ok()) return record.status();
     if (!absl::SimpleAtoi(record->value_or(""), &count_)) return absl::DataLossError("no count");
+    ledger_->OnState(*group_, count_);
     for (const auto& [number, write] : group_->in_doubt) {
       if (number > group_->writes.size() && number <= count_)
         ledger_->OnApplied(*group_, number, write.first, write.second);
@@ -73,8 +76,37 @@ StoreLedger::Group& StoreLedger::At(const PartitionId& id) {
   return entry->second;
 }
 
-ReplicaMachine StoreLedger::MakeMachine(const ReplicaInfo& replica) {
-  return std::make_unique<Counter>(this, &At(replica.id));
+ReplicaMachine StoreLedger::MakeMachine(const ReplicaInfo& replica, FileSystem* files) {
+  if (files == nullptr) return std::make_unique<Counter>(this, &At(replica.id));
+  const auto counter = std::make_shared<Counter>(this, &At(replica.id));
+  // The database's function keeps the counter alive. A counter needs no offset.
+  ReplicaMachine made = std::make_unique<testing::simulator::SimulatedDatabase>(counter.get(), files, replica.directory,
+                                                                                [counter] { return Offset(0); });
+  made.query = [counter](absl::string_view question) { return counter->Query(question); };
+  report_->Count("databases opened");
+  return made;
+}
+
+void StoreLedger::OnRestoring(const PartitionId& id, Extent backup) {
+  Group& group = At(id);
+  if (std::exchange(group.is_restored, true)) return;
+  if (!group.writes.empty()) report_->Violate("restores", group.name + " takes writes before it has its backup");
+  group.backup = backup;
+  group.is_filling_seats = true;
+  group.answered = backup.least;
+}
+
+// The first state of a restored partition is the backup's.
+void StoreLedger::OnState(Group& group, size_t writes) {
+  if (!group.backup.has_value() || group.is_recovered) return;
+  const Extent backup = *std::exchange(group.backup, std::nullopt);
+  if (writes < backup.least || writes > backup.most) {
+    report_->Violate("restores", absl::StrCat(group.name, " begins with ", writes, " writes instead of ", backup.least,
+                                              " to ", backup.most));
+  }
+  report_->Count("writes restored", writes);
+  group.writes.resize(writes);  // they stay empty
+  group.offsets.resize(writes);
 }
 
 void StoreLedger::OnApplied(Group& group, size_t number, const std::string& record, Offset offset) {
@@ -149,7 +181,11 @@ void StoreLedger::OnReplica(const PartitionId& id, const QuorumDescription& view
     if (view.voters.size() >= *factors_.begin()) group.forgotten_founders.clear();  // OnImage finds those that remain
     std::set<ReplicaKey> seats = group.forgotten_founders;
     for (const ReplicaStatus& voter : view.voters) seats.insert(voter.key);
-    if (lost_.empty() && !group.is_rolled_back && seats.size() < *factors_.begin())
+    size_t least = *factors_.begin();
+    // A restore begins with one voter of three, and takes writes once it has two (M-94).
+    group.is_filling_seats = group.is_filling_seats && view.voters.size() < least;
+    if (group.is_filling_seats) least = group.writes.empty() || group.writes.back().empty() ? 1 : 2;
+    if (lost_.empty() && !group.is_rolled_back && seats.size() < least)
       report_->Violate("keeps-voters", absl::StrCat(group.name, " has only ", view.voters.size(), " voters"));
   }
   // The operator may recover a group that was rolled back. A fork then shows in its writes.

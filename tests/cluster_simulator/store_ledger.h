@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -22,6 +23,11 @@ std::vector<ReplicaKey> VoterKeysIn(const QuorumDescription& view);
 
 class StoreLedger {
  public:
+  // How many writes a partition's backup has: all that were answered before it began, and none that came after its end.
+  struct Extent {
+    size_t least = 0;
+    size_t most = 0;
+  };
   struct Group {
     std::string name;
     std::vector<std::string> writes;
@@ -29,7 +35,10 @@ class StoreLedger {
     // What a rollback has cut off, by number. A survivor may still have some of it.
     std::map<size_t, std::pair<std::string, Offset>> in_doubt;
     bool is_rolled_back = false;
-    size_t answered = 0;  // the highest number in an answer
+    bool is_restored = false;
+    bool is_filling_seats = false;  // since its restore
+    std::optional<Extent> backup;   // until a replica has shown with which state the partition begins
+    size_t answered = 0;            // the highest number in an answer
     HistoryId history;
     Epoch epoch;                   // the highest that any replica has had
     QuorumDescription last_led;    // by the newest leader
@@ -46,7 +55,8 @@ class StoreLedger {
 
   explicit StoreLedger(Report* report) : report_(report) {}
 
-  ReplicaMachine MakeMachine(const ReplicaInfo& replica);
+  // With `files`, the state is a database on them.
+  ReplicaMachine MakeMachine(const ReplicaInfo& replica, FileSystem* files);
   // Returns the callback of a call that begins now. `record` is unique, or empty for a query.
   ClusterMember::KeyedDone Begin(const std::string& record);
 
@@ -59,6 +69,8 @@ class StoreLedger {
   // All instances have stopped, and each partition's surviving replicas have only the writes below that offset for
   // sure.
   void OnRollback(const std::map<PartitionId, Offset>& committed);
+  // Call it before a founder gets the backup.
+  void OnRestoring(const PartitionId& id, Extent backup);
   void OnConfirming() { is_paused_ = false; }
   void OnAssigned(size_t replicas) { factors_.insert(replicas); }
   void OnReplica(const PartitionId& id, const QuorumDescription& view);
@@ -77,6 +89,7 @@ class StoreLedger {
  private:
   class Counter;
 
+  void OnState(Group& group, size_t writes);
   void OnApplied(Group& group, size_t number, const std::string& record, Offset offset);
   void OnAnswer(const std::string& record, const std::string& answer, const std::map<PartitionId, size_t>& floors);
 

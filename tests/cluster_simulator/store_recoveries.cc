@@ -13,17 +13,6 @@
 namespace quorate::cluster_simulator {
 namespace {
 
-template <typename Response, typename Request>
-std::optional<Response> AskInstance(Cluster& cluster, int host, const Request& request) {
-  const auto answer = std::make_shared<std::optional<std::optional<Response>>>();
-  cluster.Send<Response>(host, request, 0, absl::Seconds(10), [answer](const Response* response) {
-    answer->emplace();
-    if (response != nullptr && response->error_code == 0) **answer = *response;
-  });
-  cluster.Await([&] { return answer->has_value(); }, absl::Seconds(20));
-  return answer->value_or(std::nullopt);
-}
-
 class CopyRecovery {
  public:
   CopyRecovery(Cluster& cluster, Store& store, Xoshiro& random) : cluster_(cluster), store_(store), random_(random) {}
