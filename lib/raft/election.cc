@@ -278,6 +278,7 @@ void Elections::On(const Message& message, const EndEpochRequest& request) {
   reply(PeerError::kNone);
   Follower* const follower = state_.leader.id() == message.from.id ? state_.As<Follower>() : nullptr;
   if (follower == nullptr && state_.As<Unattached>() == nullptr) return;
+  const bool is_news = !state_.leader.deposed();
   state_.leader.IsDeposed();
   if (!candidacy_.MayLead()) return link_.LeaderIsGone();
 
@@ -294,7 +295,9 @@ void Elections::On(const Message& message, const EndEpochRequest& request) {
   if (follower != nullptr) follower->session.reset();
   // A repeated goodbye doesn't start the wait again.
   Instant& deadline = follower != nullptr ? follower->fetch_deadline : *state_.ElectionDeadline();
-  deadline = std::min(deadline, state_.now + state_.timing.SuccessorWait(position, list.size()));
+  const Instant earliest = position == 0 ? state_.now : state_.now + state_.timing.HeadStart();
+  if (is_news) deadline = std::max(deadline, earliest);
+  deadline = std::min(deadline, earliest + state_.timing.SuccessorWait(position, list.size()));
 }
 
 void Elections::PriorityChanged() {

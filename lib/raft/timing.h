@@ -23,6 +23,7 @@ class Timing {
   // needs two round trips to learn that its voters hear it, and resigns after Fetch() without that.
   void SetRoundTrips(absl::Duration farthest, absl::Duration to_leader) {
     const QuorumTimeouts defaults;
+    farthest_ = std::min(farthest, absl::Milliseconds(kFarMillis));
     const int64_t millis = std::clamp(absl::ToInt64Milliseconds(farthest), kNearMillis, kFarMillis);
     for (const auto field :
          {&QuorumTimeouts::election, &QuorumTimeouts::fetch, &QuorumTimeouts::election_backoff_max}) {
@@ -71,6 +72,8 @@ class Timing {
     if (position >= count || count > 30) return max;
     return std::min(max, max / (int64_t{1} << (count - 1)) * (int64_t{1} << (position - 1)));
   }
+  // The later successors wait at least so long. A distant first one's request comes a round trip after the goodbye.
+  [[nodiscard]] absl::Duration HeadStart() const { return 2 * farthest_; }
   // Without a word from the leader for so long, a follower takes it for gone.
   [[nodiscard]] absl::Duration Fetch() const { return t_.fetch; }
   // ... or sooner: the bounds of the silence that it waits for are these and Fetch() (raft/leader_watch.h).
@@ -150,6 +153,7 @@ class Timing {
 
   const QuorumTimeouts configured_;
   QuorumTimeouts t_;  // as they have grown
+  absl::Duration farthest_;
   Random* const random_;
   // Nearly every event asks for these, and to divide a duration takes arithmetic of 128 bits.
   const absl::Duration resend_ = t_.fetch / 6;

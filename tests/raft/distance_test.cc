@@ -77,5 +77,25 @@ TEST_CASE("M-61: a peer's pause isn't taken for distance", "[unmonitored]") {
   CHECK(cluster.core(leader).role() != ReplicaRole::kLeader);
 }
 
+TEST_CASE("M-61: a transfer to a distant voter elects that one", "[unmonitored]") {
+  if (!TestsHistory()) return;  // followers measure each other by their checks of the history
+  const absl::Duration round_trip = absl::Milliseconds(GENERATE(80, 150, 300));
+  ClusterOptions options;
+  options.voters = GENERATE(3, 5);
+  CAPTURE(round_trip, options.voters);
+  CoreCluster cluster(options);
+  for (int near = 2; near <= options.voters; ++near) {
+    cluster.network().AddLatency(1, near, round_trip / 2);
+    cluster.network().AddLatency(near, 1, round_trip / 2);
+  }
+  cluster.StartAll();
+  cluster.RunFor(absl::Seconds(15));
+  REQUIRE(cluster.Settled());
+  REQUIRE(cluster.Leader() != 1);
+  const uint64_t transfer = cluster.Transfer(cluster.Leader(), 1);
+  REQUIRE(cluster.RunUntil([&] { return cluster.TransferResult(transfer).has_value(); }, absl::Seconds(10)));
+  CHECK(cluster.TransferResult(transfer).value() == absl::OkStatus());
+}
+
 }  // namespace
 }  // namespace quorate::raft
