@@ -416,6 +416,7 @@ class Core {
   // it until they are appended, but not while holds_proposals.
   virtual void HoldControlRecords(bool /*hold*/) {}
   // An event: `bytes` more of a response have arrived, and its rest is on its way (PeerHandler::OnPeerMessagePart).
+  // A leader is told of the parts of a request instead.
   virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
   virtual Backlog backlog() const { return {}; }
   // An event: the driver is about to do work that delays the next events. A leader asks its followers for patience.
