@@ -41,7 +41,8 @@ bool CommonPause::Beat(const Vitals& own, absl::Span<const Witness> peers) {
   }
   // An early pause would hide the lag by which slow leaders are found.
   const bool may_pause = now_ < overloaded_until_ && now_ - strained_since_ >= quorum::kHandOverWithin;
-  shared_lag_ = may_pause ? std::min(own.backlog, kBacklogGapMax) : absl::ZeroDuration();
+  // A group can wait for a thread longer than the backlog lasts, because those before it get more records meanwhile.
+  shared_lag_ = may_pause && hosts.size() > 1 ? std::max(own.backlog, own.oldest_work) : absl::ZeroDuration();
   const bool has_paused = std::exchange(pauses_, may_pause && wait_.Watch(now_, hosts));
   if (!may_pause) {
     wait_ = {};

@@ -25,7 +25,7 @@ class CommonPause {
   absl::Duration MeasureBacklog(int64_t unapplied, int64_t applied);
   // Returns whether this host's leaders pause.
   bool Beat(const Vitals& own, absl::Span<const Witness> peers);
-  // This host's backlog while it keeps in step with a similar one, up to the gap that the pauses allow. Otherwise zero.
+  // How long all groups wait on this host while it keeps in step with a similar one. Otherwise zero.
   [[nodiscard]] absl::Duration shared_lag() const { return shared_lag_; }
 
  private:

@@ -69,6 +69,9 @@ TEST_CASE("M-175: a host pauses only in an overload that it shares with a simila
   own = peer.vitals = strained;
   CHECK(pauses_within(5));
   CHECK(pause.shared_lag() == strained.backlog);
+  own.oldest_work = absl::Seconds(2);
+  CHECK(pause.Beat(own, {peer}));
+  CHECK(pause.shared_lag() == own.oldest_work);
   own = {};
   CHECK(pause.Beat(own, {peer}));
   peer.vitals = {};
