@@ -120,7 +120,8 @@ absl::StatusOr<std::unique_ptr<OpenFolder>> OpenToRead(const Settings& settings,
 }
 
 // RocksDB begins a write-ahead log before it syncs the previous one, so a power cut can shorten that one alone. The
-// later logs then have no synced commit. They must go before an opening for writes puts them into the tables.
+// later logs then have no synced commit. They must go before an opening for writes puts them into the tables. They
+// are only renamed, because a gap with another cause may precede the last copy of a commit.
 absl::Status DropLogsAfterGap(const Settings& settings, const std::string& folder, std::vector<std::string> logs,
                               const Descriptors& families, HasGap has_gap) {
   std::erase_if(logs,
@@ -134,7 +135,8 @@ absl::Status DropLogsAfterGap(const Settings& settings, const std::string& folde
   for (; logs.size() > 1; logs.pop_back()) {
     // Any other trouble is left to the opening for writes.
     if (const auto replayed = OpenToRead(settings, folder, families); !replayed.ok() || !has_gap(**replayed)) break;
-    absl::Status dropped = PosixFileSystem()->Remove(absl::StrCat(folder, "/", logs.back()));
+    absl::Status dropped = PosixFileSystem()->Rename(absl::StrCat(folder, "/", logs.back()),
+                                                     absl::StrCat(folder, "/dropped-", logs.back()));
     if (dropped.ok()) dropped = PosixFileSystem()->SyncDirectory(folder);
     if (!dropped.ok()) return dropped;
   }

@@ -112,6 +112,7 @@ TEST_CASE("RocksDB opens no state with a gap if a write-ahead log before the las
       CHECK(restarted.Get("n").value().value_or("") == opened->note);
       CommitRocksMark(restarted);
     }
+    CHECK(RocksFiles(crashed / "db", "dropped-").size() == 2 - cut);
   }
   SECTION("somebody has removed all but the last") {
     for (const size_t removed : {0u, 1u}) std::filesystem::remove(logs[removed]);
