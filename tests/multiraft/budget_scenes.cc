@@ -311,6 +311,7 @@ void HungCheckpoint(BudgetWorld& world) {
 // The first checkpoint of each host never ends. The others pass it, unless it is filling the disk.
 void CheckpointsBehindHungOne(BudgetWorld& world) {
   world.state = StateKind::kDatabase;
+  world.options.snapshots_max = std::max(world.options.snapshots_max, 2);  // the hung call keeps its turn
   world.options.balance_leaders = false;
   world.Begin();
   TrimAllLogs(world);
