@@ -19,7 +19,8 @@ Vitals Checkup::Beat(int64_t upkeep_beats) {
                  peers, [this] { return LeadsReplaceably(); });
   Vitals vitals = sickness_.vitals();
   quorum::SharedWindow& window = parts_.ports->budget->window();
-  vitals.backlog = pause_.MeasureBacklog(parts_.ports->unapplied, parts_.ports->applied.exchange(0));
+  vitals.backlog =
+      pause_.MeasureBacklog(parts_.ports->unapplied, parts_.ports->applied.exchange(0), apply_wait_.beats() > 0);
   vitals.is_overloaded = window.TakeOverload();
   window.SetPaused(pause_.Beat(vitals, peers));
   window.SetSharedLag(pause_.shared_lag());

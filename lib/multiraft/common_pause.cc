@@ -19,11 +19,15 @@ constexpr double kAppliedMin = 0.01;
 
 }  // namespace
 
-absl::Duration CommonPause::MeasureBacklog(int64_t unapplied, int64_t applied) {
+absl::Duration CommonPause::MeasureBacklog(int64_t unapplied, int64_t applied, bool has_queue) {
+  if (has_queue) queued_until_ = now_ + kApplyPaceMemory * 2;
   if (unapplied <= 0) return absl::ZeroDuration();
-  const double kept = absl::FDivDuration(kApplyPaceMemory, kApplyPaceMemory + beat_);
-  applied_ = std::max(applied_ * kept + static_cast<double>(applied), kAppliedMin);
-  applying_ = applying_ * kept + beat_;
+  // The last groups of a queue leave threads idle. Their pace would overstate the backlog, and so prolong a pause.
+  if (has_queue || now_ >= queued_until_) {
+    const double kept = absl::FDivDuration(kApplyPaceMemory, kApplyPaceMemory + beat_);
+    applied_ = std::max(applied_ * kept + static_cast<double>(applied), kAppliedMin);
+    applying_ = applying_ * kept + beat_;
+  }
   return applying_ * (static_cast<double>(unapplied) / applied_);
 }
 

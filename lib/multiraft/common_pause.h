@@ -21,8 +21,9 @@ class CommonPause {
  public:
   explicit CommonPause(absl::Duration beat) : beat_(beat) {}
 
-  // Call both once per heartbeat. `applied` counts the records since the last one.
-  absl::Duration MeasureBacklog(int64_t unapplied, int64_t applied);
+  // Call both once per heartbeat. `applied` counts the records since the last one. With `has_queue`, state machines
+  // wait for a thread.
+  absl::Duration MeasureBacklog(int64_t unapplied, int64_t applied, bool has_queue);
   // Returns whether this host's leaders pause.
   bool Beat(const Vitals& own, absl::Span<const Witness> peers);
   // How long all groups wait on this host while it keeps in step with a similar one. Otherwise zero.
@@ -34,6 +35,7 @@ class CommonPause {
   // Two fading sums, whose ratio is the pace.
   double applied_ = 0;
   absl::Duration applying_;
+  Instant queued_until_;
   // While this host and a similar one are both busy again and again.
   Instant strained_since_;
   Instant strained_until_;
