@@ -25,7 +25,8 @@ void DiskRoom::Measured(uint64_t free, uint64_t reserve, uint64_t logged, uint64
   if (free >= reserve / 2 || keeps_taking_records_) {
     exhausted_at_.reset();
   } else if (!exhausted_at_.has_value()) {
-    exhausted_at_ = logged;
+    // The last records must fit too, so what exceeds a third of the free space counts as taken.
+    exhausted_at_ = logged - (LastBytes() - std::min(LastBytes(), free / 3));
     // A burst during the measurement must not use up the last records that can free space, unless it fills the disk.
     noticed_at_ = logged + std::min(meanwhile, free / 2);
   }
