@@ -39,7 +39,10 @@ raft::VoterSet SoleVoter(const Survivor& survivor, Random& random) {
   raft::QuorumNotes notes = before.notes();
   notes.is_closed = false;  // the other members rejoin by themselves
   notes.awaits_majority = false;
-  notes.parent = std::exchange(notes.history, raft::DrawHistoryId(raft::HistoryOrigin::kRecovered, &random));
+  const HistoryId drawn = raft::DrawHistoryId(raft::HistoryOrigin::kRecovered, &random);
+  notes.parent = notes.history;
+  // The parent may stem from a backup that another member is still prepared from, and that member must be able to join.
+  notes.history = notes.parent.is_zero() ? drawn : raft::RestoredFrom(notes.parent.value().high(), drawn);
   return raft::VoterSet({sole}, std::move(removed), notes);
 }
 
