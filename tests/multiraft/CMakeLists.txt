@@ -30,8 +30,11 @@ add_test(NAME host_simulator_load COMMAND quorate-host-sim --load --first 0 --la
 add_test(NAME host_simulator_uneven COMMAND quorate-host-sim --uneven-load --first 0 --last 7)
 # In this seed, one group's follower is ready for three seconds by chance.
 add_test(NAME host_simulator_uneven_chance COMMAND quorate-host-sim --uneven-load --first 15)
-set_tests_properties(host_simulator_load host_simulator_uneven host_simulator_uneven_chance PROPERTIES LABELS simulator)
-quorate_timeout("host_simulator_load;host_simulator_uneven;host_simulator_uneven_chance" 600)
+# In this one, a single group is left at the end of each pause.
+add_test(NAME host_simulator_uneven_tail COMMAND quorate-host-sim --uneven-load --first 270104000302)
+set(loads host_simulator_load host_simulator_uneven host_simulator_uneven_chance host_simulator_uneven_tail)
+set_tests_properties(${loads} PROPERTIES LABELS simulator)
+quorate_timeout("${loads}" 600)
 add_test(NAME host_simulator_budgets COMMAND quorate-host-sim --budgets --first 1 --last 18)
 set_tests_properties(host_simulator_budgets PROPERTIES LABELS simulator)
 quorate_timeout(host_simulator_budgets 600)
