@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/restated.h"
 #include "base/retry.h"
 #include "client/errors.h"
 #include "quorate/status.h"
@@ -223,9 +224,7 @@ void BatchSender::ForEachLastCallback(absl::FunctionRef<void(Producer::Done*)> v
 
 void BatchSender::Close(const absl::Status& cause) {
   const auto fail = [&](OutgoingBatch& batch, Outcome outcome) {
-    StatusDetail detail = DetailOf(cause).value_or(StatusDetail());
-    detail.outcome = outcome;
-    const absl::Status status = MakeError(detail, cause.message());
+    const absl::Status status = Restated(cause, outcome);
     for (Producer::Done& done : batch.callbacks()) callbacks_->Push({std::move(done), status});
   };
   const MutexLock lock(mutex_);

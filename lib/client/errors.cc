@@ -4,6 +4,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/final_error.h"
+#include "base/restated.h"
 
 namespace quorate::client {
 namespace {
@@ -100,10 +101,8 @@ absl::Status WithContext(absl::string_view context, const absl::Status& status) 
 }
 
 absl::Status WithOutcome(const absl::Status& status, Outcome outcome) {
-  std::optional<StatusDetail> detail = DetailOf(status);
-  if (!detail.has_value()) return status;
-  detail->outcome = outcome;
-  absl::Status result = MakeError(*detail, status.message());
+  if (!DetailOf(status).has_value()) return status;
+  absl::Status result = Restated(status, outcome);
   status.ForEachPayload([&](absl::string_view url, const absl::Cord& payload) {
     if (!result.GetPayload(url).has_value()) result.SetPayload(url, payload);
   });

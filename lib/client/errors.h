@@ -43,6 +43,8 @@ absl::StatusOr<T> Decoded(const absl::StatusOr<std::string>& bytes, absl::Status
 
 // Returns a copy of `status` whose message starts with `context` and a colon.
 absl::Status WithContext(absl::string_view context, const absl::Status& status);
+// Unlike Restated, it keeps the status's marks, such as that of a failed handshake, and leaves alone a status without a
+// detail.
 absl::Status WithOutcome(const absl::Status& status, Outcome outcome);
 
 absl::Status MalformedResponse(absl::string_view problem);

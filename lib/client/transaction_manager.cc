@@ -5,6 +5,7 @@
 #include <type_traits>
 
 #include "absl/strings/str_cat.h"
+#include "base/restated.h"
 #include "base/retry.h"
 #include "client/errors.h"
 #include "quorate/status.h"
@@ -33,12 +34,6 @@ bool MayRetryInTransaction(int16_t error) {
   const RetryCondition condition = RetryConditionOfKafkaError(error);
   return error == wire::kConcurrentTransactions ||
          (condition != RetryCondition::kNone && condition != RetryCondition::kFreshMetadata);
-}
-
-absl::Status Restated(const absl::Status& cause, Outcome outcome, absl::string_view context) {
-  StatusDetail detail = DetailOf(cause).value_or(StatusDetail());
-  detail.outcome = outcome;
-  return MakeError(detail, absl::StrCat(context, cause.message()));
 }
 
 }  // namespace
@@ -71,7 +66,7 @@ void TransactionManager::Call(std::shared_ptr<const Request> request, Retries re
     const bool may_retry = response.ok() ? MayRetryInTransaction(error) : error != wire::kUnsupportedVersion;
     if (!may_retry || self->node_->Now().value_or(retries.deadline) >= retries.deadline) {
       const bool is_certain = error == wire::kInvalidTxnState || (!may_retry && retries.attempts == 1);
-      return std::move(done)(Restated(status, is_certain ? Outcome::kNotApplied : Outcome::kUnknown, ""));
+      return std::move(done)(Restated(status, is_certain ? Outcome::kNotApplied : Outcome::kUnknown));
     }
     const absl::Duration delay = retries.backoff.Next();
     self->node_->PostAfter(delay, [self, request, retries, done = std::move(done)]() mutable {
@@ -109,7 +104,7 @@ void TransactionManager::Finish(State next, absl::Status status) {
 void TransactionManager::Close(const absl::Status& cause) {
   const MutexLock lock(mutex_);
   closed_ = cause;
-  Report(std::exchange(done_, nullptr), Restated(cause, Outcome::kUnknown, ""));
+  Report(std::exchange(done_, nullptr), Restated(cause, Outcome::kUnknown));
 }
 
 void TransactionManager::TakeProducer(int64_t id, int16_t epoch) {
@@ -235,7 +230,7 @@ void TransactionManager::SendEndTxn() {
         // The transaction was aborted because a record or the offset commit failed. If EndTxn shows that the producer
         // is fenced, report the fencing instead. It is the root cause, and the application must react to it.
         const bool is_fenced = KafkaErrorOf(response.status()) == wire::kProducerFenced;
-        self->Finish(State::kIdle, is_fenced ? Restated(response.status(), Outcome::kNotApplied, "") : failed);
+        self->Finish(State::kIdle, is_fenced ? Restated(response.status(), Outcome::kNotApplied) : failed);
       });
 }
 

@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/restated.h"
 #include "base/retry.h"
 #include "quorate/environment.h"
 #include "quorate/status.h"
@@ -21,10 +22,8 @@ inline constexpr absl::Duration kVerdictGrace = absl::Milliseconds(20);
 
 // Returns `error` with another outcome.
 inline absl::Status WithOutcome(const absl::Status& error, Outcome outcome, absl::string_view remark = "") {
-  StatusDetail detail = DetailOf(error).value_or(StatusDetail());
-  if (detail.outcome == outcome && remark.empty()) return error;  // an application's own error keeps its code
-  detail.outcome = outcome;
-  return MakeError(detail, absl::StrCat(error.message(), remark));
+  if (OutcomeOf(error) == outcome && remark.empty()) return error;  // an application's own error keeps its code
+  return Restated(error, outcome, "", remark);
 }
 
 // Whether a call goes on after this error: at another node, or at the same one later.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/restated.h"
 #include "base/text.h"
 #include "metadata/record_codec.h"
 #include "quorate/kafka_errors.h"
@@ -345,9 +346,7 @@ void ActiveController::TakeContacts() {
 }
 
 absl::Status ActiveController::Partly(const absl::Status& refused) {
-  StatusDetail detail = DetailOf(refused).value_or(StatusDetail());
-  detail.outcome = Outcome::kUnknown;
-  return MakeError(detail, absl::StrCat("only a part of the change was taken: ", refused.message()));
+  return Restated(refused, Outcome::kUnknown, "only a part of the change was taken: ");
 }
 
 void ActiveController::LookAtVersion() {

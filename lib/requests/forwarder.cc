@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/restated.h"
 #include "base/retry.h"
 #include "base/succession.h"
 #include "base/text.h"
@@ -290,9 +291,7 @@ void Forwarder::Finish(const PendingPtr& pending, absl::StatusOr<ControllerRespo
     if (!answer.ok() && OutcomeOf(answer.status()) == Outcome::kUnknown) ++abandoned_;
     // What the last try knows of itself isn't the whole story.
     if (!answer.ok() && pending->may_have_arrived && OutcomeOf(answer.status()) == Outcome::kNotApplied) {
-      StatusDetail detail = *DetailOf(answer.status());
-      detail.outcome = Outcome::kUnknown;
-      answer = MakeError(detail, answer.status().message());
+      answer = Restated(answer.status(), Outcome::kUnknown);
     }
   }
   executor_->Cancel(pending->timer);
