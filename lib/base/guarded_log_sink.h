@@ -9,6 +9,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/caught.h"
 #include "quorate/log_sink.h"
 
 namespace quorate {
@@ -18,28 +19,19 @@ class GuardedLogSink final : public LogSink {
   explicit GuardedLogSink(std::shared_ptr<LogSink> sink) : sink_(std::move(sink)) {}
 
   [[nodiscard]] bool Enabled(LogLevel level) const override {
-    return Caught([&] { return sink_->Enabled(level); });
+    return CaughtSilently([&] { return sink_->Enabled(level); });
   }
   void Write(LogLevel level, absl::string_view component, absl::string_view line) override {
-    Caught([&] { sink_->Write(level, component, line); });
+    CaughtSilently([&] { sink_->Write(level, component, line); });
   }
   [[nodiscard]] bool CanWriteAnyLevel() const override {
-    return Caught([&] { return sink_->CanWriteAnyLevel(); });
+    return CaughtSilently([&] { return sink_->CanWriteAnyLevel(); });
   }
   void WriteAnyLevel(LogLevel level, absl::string_view component, absl::string_view line) override {
-    Caught([&] { sink_->WriteAnyLevel(level, component, line); });
+    CaughtSilently([&] { sink_->WriteAnyLevel(level, component, line); });
   }
 
  private:
-  template <typename Call>
-  static auto Caught(Call call) -> decltype(call()) {
-    try {
-      return call();
-    } catch (...) {
-      return decltype(call())();
-    }
-  }
-
   const std::shared_ptr<LogSink> sink_;
 };
 

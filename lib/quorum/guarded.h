@@ -3,11 +3,11 @@
 #define QUORATE_QUORUM_GUARDED_H_
 
 #include <exception>
-#include <string>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/caught.h"
 #include "quorate/status.h"
 
 namespace quorate::quorum {
@@ -15,17 +15,10 @@ namespace quorate::quorum {
 // `call` returns a status. `what` says whose code failed, and where.
 template <typename Call>
 absl::Status Guarded(absl::string_view what, Call call, Reason reason = Reason::kHalted) {
-  std::string cause;
-  try {
-    const absl::Status status = call();
-    if (status.ok()) return status;
-    cause = std::string(status.message());
-  } catch (const std::exception& error) {
-    cause = absl::StrCat("threw ", error.what());
-  } catch (...) {
-    cause = "threw something that is no std::exception";
-  }
-  return MakeError(reason, Outcome::kUnknown, absl::StrCat(what, ": ", cause));
+  absl::Status status = Caught([&]() -> absl::Status { return call(); },
+                               [](const std::exception* thrown) { return absl::UnknownError(ThrownText(thrown)); });
+  if (status.ok()) return status;
+  return MakeError(reason, Outcome::kUnknown, absl::StrCat(what, ": ", status.message()));
 }
 
 }  // namespace quorate::quorum

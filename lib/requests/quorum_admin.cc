@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/caught.h"
 #include "base/succession.h"
 #include "base/threads.h"
 #include "quorate/kafka_errors.h"
@@ -105,13 +106,7 @@ class Core {
     if (authorize_ == nullptr) return absl::OkStatus();
     const std::lock_guard<std::mutex> lock(mutex_);  // so that `authorize_` doesn't run after Stop
     if (node_ == nullptr) return Stopped();
-    bool allowed = false;
-    try {
-      allowed = authorize_(call);
-    } catch (...) {
-      allowed = false;
-    }
-    if (allowed) return absl::OkStatus();
+    if (CaughtSilently([&] { return authorize_(call); })) return absl::OkStatus();
     return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed,
                           absl::StrCat("the caller may not use ", call.method));
   }

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "base/caught.h"
 #include "quorate/limits.h"
 #include "quorate/log_sinks.h"
 #include "quorate/quorum_node.h"
@@ -78,15 +79,13 @@ inline absl::Status AsAnswer(absl::Status error) {
 // Runs an application's function, and returns its exception as a refusal.
 template <typename Function>
 absl::Status RunCaught(absl::string_view what, Function& function) {
-  try {
+  const auto run = [&] {
     function();
     return absl::OkStatus();
-  } catch (const std::exception& error) {
-    return MakeError(Reason::kRefused, Outcome::kNotApplied, absl::StrCat(what, " threw ", error.what()));
-  } catch (...) {
-    return MakeError(Reason::kRefused, Outcome::kNotApplied,
-                     absl::StrCat(what, " threw something that is no std::exception"));
-  }
+  };
+  return Caught(run, [what](const std::exception* thrown) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied, absl::StrCat(what, " ", ThrownText(thrown)));
+  });
 }
 
 // A thread inside CallBack must not wait for a call, because it may be the one that delivers the result.

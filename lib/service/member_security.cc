@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/caught.h"
 #include "net/tls_context.h"
 #include "quorate/status.h"
 
@@ -24,11 +25,7 @@ absl::Status PrepareSecurity(QuorumMemberOptions* options) {
                      "authorize needs tls with client_auth, because all callers are anonymous without it");
   }
   options->authorize = [authorize = std::move(options->authorize)](const MemberAccess& access) {
-    try {
-      return authorize(access);
-    } catch (...) {
-      return false;
-    }
+    return CaughtSilently([&] { return authorize(access); });
   };
   options->authorize_peer = [authorize = options->authorize,
                              also = std::move(options->authorize_peer)](const PeerIntroduction& peer) {

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/caught.h"
 #include "base/guarded_log_sink.h"
 #include "base/mutex.h"
 #include "base/problem_list.h"
@@ -30,14 +31,11 @@ namespace {
 // Runs a step of Open that calls the application's factories.
 template <typename Step>
 absl::Status WithoutThrowing(Step step) {
-  std::string what = "an unknown exception";
-  try {
-    return step();
-  } catch (const std::exception& error) {
-    what = error.what();
-  } catch (...) {
-  }
-  return MakeError(Reason::kRefused, Outcome::kNotApplied, "a part of the member couldn't be made: " + what);
+  return Caught(step, [](const std::exception* thrown) {
+    const char* what = thrown != nullptr ? thrown->what() : "an unknown exception";
+    return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                     absl::StrCat("a part of the member couldn't be made: ", what));
+  });
 }
 
 MemberService::Parts ServicePartsOf(const QuorumMemberOptions& options) {

@@ -6,6 +6,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/caught.h"
 #include "base/succession.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
@@ -149,12 +150,7 @@ absl::Status ServiceCore::Translate(const absl::Status& status) const {
 absl::Status ServiceCore::Authorize(ProposalAccess::Operation operation, absl::string_view principal) {
   if (options_.authorize == nullptr) return absl::OkStatus();
   if (!gate_.Enter()) return ShuttingDown(Outcome::kNotApplied);
-  bool allowed = false;
-  try {
-    allowed = options_.authorize({operation, principal});
-  } catch (...) {
-    allowed = false;
-  }
+  const bool allowed = CaughtSilently([&] { return options_.authorize({operation, principal}); });
   gate_.Leave();
   if (allowed) return absl::OkStatus();
   using Operation = ProposalAccess::Operation;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/caught.h"
 #include "base/null_argument.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
@@ -149,12 +150,9 @@ void PeerHub::CancelUnauthorized() {
 
 absl::Status PeerHub::Authorize(const PeerIntroduction& peer) {
   if (context_.options.authorize_peer == nullptr) return absl::OkStatus();
-  absl::Status verdict;
-  try {
-    verdict = context_.options.authorize_peer(peer);
-  } catch (...) {
-    verdict = absl::InternalError("authorize_peer threw an exception");
-  }
+  absl::Status verdict =
+      Caught([&] { return context_.options.authorize_peer(peer); },
+             [](const std::exception* /*thrown*/) { return absl::InternalError("authorize_peer threw an exception"); });
   if (verdict.ok()) return verdict;
   const std::string refusal = absl::StrCat(absl::CHexEscape(peer.principal), " may not be a peer");
   NoteRefusal(peer, peer.principal, absl::StrCat(refusal, ": ", absl::CHexEscape(verdict.message())));
