@@ -10,11 +10,11 @@
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
 #include "base/response_budget.h"
+#include "base/stoppable_executor.h"
 #include "broker/broker_context.h"
 #include "broker/coordinator/coordinator_shards.h"
 #include "broker/coordinator/node_transactions.h"
 #include "broker/housekeeping.h"
-#include "broker/lent_executor.h"
 #include "broker/lifecycle/metadata_lease.h"
 #include "broker/lifecycle/strays.h"
 #include "broker/marker_search.h"
@@ -194,8 +194,9 @@ class NodeReplicas final : public Replicas {
  private:
   // The context owns the executor, so the executor lives as long as any Partition.
   struct Context : BrokerContext {
-    explicit Context(std::unique_ptr<Executor> executor) : lent(std::move(executor)) {}
-    LentExecutor lent;
+    explicit Context(std::unique_ptr<Executor> executor)
+        : lent(std::move(executor), StoppableExecutor::LateTasks::kRunOnCaller) {}
+    StoppableExecutor lent;
   };
 
   static std::shared_ptr<Context> MakeContext(const ReplicasOptions& options, const ReplicasDependencies& dependencies);
@@ -311,7 +312,7 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
 
 NodeReplicas::~NodeReplicas() {
   End();
-  context_->lent.End();
+  context_->lent.Stop();
 }
 
 void NodeReplicas::Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,

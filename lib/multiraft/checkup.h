@@ -12,11 +12,11 @@
 
 #include "base/mutex.h"
 #include "base/problem_list.h"
+#include "base/stoppable_executor.h"
 #include "multiraft/common_pause.h"
 #include "multiraft/congestion.h"
 #include "multiraft/group_port.h"
 #include "multiraft/host_links.h"
-#include "multiraft/lane.h"
 #include "multiraft/meters.h"
 #include "multiraft/shared_log.h"
 #include "multiraft/sickness.h"
@@ -73,7 +73,7 @@ class Checkup {
   std::atomic<bool> is_sick_{false};
   std::atomic<bool> disk_hangs_{false};
   std::atomic<int64_t> oldest_work_ms_{0};
-  Lane apply_{parts_.executors, "quorate-watch"};
+  StoppableExecutor apply_{parts_.executors, "quorate-watch"};
 };
 
 }  // namespace quorate::multiraft

@@ -18,7 +18,7 @@
 #include <string>
 #include <vector>
 
-#include "multiraft/lane.h"
+#include "base/stoppable_executor.h"
 #include "multiraft/shared_log.h"
 #include "multiraft/sparing_files.h"
 #include "quorate/quorum_host.h"
@@ -35,8 +35,8 @@ class GroupCatalog {
     NodeId self = kNoNode;
     FileStorageOptions storage = {};  // with nothing null
     Random* random = nullptr;
-    Lane* disk = nullptr;
-    Lane* application = nullptr;
+    StoppableExecutor* disk = nullptr;
+    StoppableExecutor* application = nullptr;
   };
   struct Stores {
     Definition definition;

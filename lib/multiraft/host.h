@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/problem_list.h"
+#include "base/stoppable_executor.h"
 #include "multiraft/checkup.h"
 #include "multiraft/group_catalog.h"
 #include "multiraft/group_moves.h"
@@ -25,7 +26,6 @@
 #include "multiraft/host_links.h"
 #include "multiraft/host_roll.h"
 #include "multiraft/host_shares.h"
-#include "multiraft/lane.h"
 #include "multiraft/leader_balancer.h"
 #include "multiraft/leader_search.h"
 #include "multiraft/shared_log.h"
@@ -109,12 +109,12 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   const IncarnationId incarnation_;
   ProblemList problems_{clock_, options_.log_sink};
 
-  Lane beat_{options_.storage.executors, "quorate-beat"};
-  Lane work_{options_.storage.executors, "quorate-host"};
-  Lane sender_{options_.storage.executors, "quorate-send"};
-  Lane disk_{options_.storage.executors, "quorate-clean"};
-  Lane watcher_{options_.storage.executors, "quorate-watch"};
-  Lane completions_{options_.storage.executors, "quorate-watch"};
+  StoppableExecutor beat_{options_.storage.executors, "quorate-beat"};
+  StoppableExecutor work_{options_.storage.executors, "quorate-host"};
+  StoppableExecutor sender_{options_.storage.executors, "quorate-send"};
+  StoppableExecutor disk_{options_.storage.executors, "quorate-clean"};
+  StoppableExecutor watcher_{options_.storage.executors, "quorate-watch"};
+  StoppableExecutor completions_{options_.storage.executors, "quorate-watch"};
 
   SharedLog log_;
   GroupCatalog catalog_;

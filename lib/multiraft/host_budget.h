@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/stoppable_executor.h"
 #include "multiraft/host_disk.h"
 #include "multiraft/host_shares.h"
-#include "multiraft/lane.h"
 #include "multiraft/log_cleaner.h"
 #include "multiraft/log_shortener.h"
 #include "multiraft/sickness.h"
@@ -72,8 +72,8 @@ class HostBudget final : public quorum::HostResources {
 
   const Parts parts_;
   const QuorumHostOptions& options_ = *parts_.options;
-  Lane work_{options_.storage.executors, "quorate-host"};
-  Lane measuring_{options_.storage.executors, "quorate-clean"};
+  StoppableExecutor work_{options_.storage.executors, "quorate-host"};
+  StoppableExecutor measuring_{options_.storage.executors, "quorate-clean"};
   HostDisk disk_;
   LogCleaner cleaner_;
   LogShortener shortener_;

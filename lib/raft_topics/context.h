@@ -11,8 +11,8 @@
 #include <set>
 #include <string>
 
+#include "base/stoppable_executor.h"
 #include "multiraft/host.h"
-#include "multiraft/lane.h"
 #include "raft_topics/known.h"
 #include "raft_topics/plane.h"
 
@@ -30,7 +30,7 @@ struct Context {
   multiraft::Host* host = nullptr;
   std::function<void(absl::Status)> halt = {};  // the whole node; only on `lane`
   // It stops before the parts end. A callback that may outlive them holds it, and does nothing but post to it.
-  std::shared_ptr<multiraft::Lane> lane = {};
+  std::shared_ptr<StoppableExecutor> lane = {};
 
   MetadataImagePtr image = MetadataImage::Empty();
   BrokerEpoch epoch = kNoBrokerEpoch;

@@ -281,7 +281,7 @@ absl::Status HostedPlane::Open(Parts parts) {
   context_.log_sink = host.options.log_sink;
   context_.requests = parts.requests;
   context_.halt = parts.halt;
-  context_.lane = std::make_shared<multiraft::Lane>(parts.storage.executors, "quorate-topics");
+  context_.lane = std::make_shared<StoppableExecutor>(parts.storage.executors, "quorate-topics");
   host.on_disk_failed = [lane = context_.lane, halt = parts.halt](const absl::Status& cause) {
     lane->Post([halt, cause] { halt(cause); });
   };

@@ -62,7 +62,7 @@ ReplicaDesk::ReplicaDesk(Plane* plane, const Node* node, const NodeDependencies&
       clock_(dependencies.clock),
       files_(dependencies.files),
       folder_(storage::JoinPath(plane_->path(), "transfers")),
-      lane_(std::make_shared<multiraft::Lane>(dependencies.executors, "quorate-desk")) {
+      lane_(std::make_shared<StoppableExecutor>(dependencies.executors, "quorate-desk")) {
   lane_->Post([this] {
     quorum::RemoveTree(files_, folder_).IgnoreError();
     SweepRestores();

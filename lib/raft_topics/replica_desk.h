@@ -13,7 +13,7 @@
 #include <optional>
 #include <string>
 
-#include "multiraft/lane.h"
+#include "base/stoppable_executor.h"
 #include "quorate/node.h"
 #include "raft_topics/plane.h"
 #include "wire/messages/raft_replicas.h"
@@ -68,7 +68,7 @@ class ReplicaDesk {
   const std::string folder_;
   std::map<int64_t, Transfer> transfers_;
   bool is_sweep_due_ = false;
-  const std::shared_ptr<multiraft::Lane> lane_;  // shared with backups that outlive the desk
+  const std::shared_ptr<StoppableExecutor> lane_;  // shared with backups that outlive the desk
 };
 
 }  // namespace quorate::raft_topics

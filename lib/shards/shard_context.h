@@ -16,7 +16,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
-#include "broker/lent_executor.h"
+#include "base/stoppable_executor.h"
 #include "broker/replication/isr_proposals.h"
 #include "broker/replication/replication_context.h"
 #include "quorate/data_plane.h"
@@ -35,7 +35,7 @@ struct ShardContext : broker::ReplicationContext {
   using Returned = absl::AnyInvocable<void(const absl::Status& thrown) &&>;
 
   ShardContext(ExecutorFactory* executors, Clock* plane_clock, int threads_max)
-      : table_thread(executors->MakeSerial("quorate-shards")),
+      : table_thread(executors, "quorate-shards", StoppableExecutor::LateTasks::kRunOnCaller),
         plane_threads(executors, plane_clock, &table_thread, threads_max) {}
 
   // Posts a task of the application's. `returned` follows on the same thread, unless an exception halts the node.
@@ -43,7 +43,7 @@ struct ShardContext : broker::ReplicationContext {
   // The same, for a task whose exception fails `shard`. `what` is a literal.
   void CallForShard(const ShardPtr& shard, absl::string_view what, Task task);
 
-  broker::LentExecutor table_thread;
+  StoppableExecutor table_thread;
   PlaneThreads plane_threads;
   bool fails_shards = false;  // NodeOptions::data_plane_fails_shards
   Guard guard;

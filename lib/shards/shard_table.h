@@ -92,7 +92,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   void Abandon() { is_abandoned_ = true; }
   // Ends all shards, without blocking. The other two follow in this order, and each waits for its thread.
   void Stop();
-  void EndTable() { context_->table_thread.End(); }
+  void EndTable() { context_->table_thread.Stop(); }
   void EndPlane();
   // Between those two: waits for the last calls, and fails if one of them hangs beyond `deadline`.
   absl::Status AwaitPlane(Instant deadline);

@@ -67,7 +67,7 @@ struct BareCatalog {
   testing::ManualExecutorFactory executors{&executor};
   absl::Status fault;
   std::unique_ptr<DataDirectory> directory;
-  std::optional<Lane> timer;
+  std::optional<StoppableExecutor> timer;
   std::optional<SharedLog> log;
   std::optional<GroupCatalog> catalog;
 };
