@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "base/awaited.h"
 #include "base/host_handle.h"
 #include "base/mutex.h"
 #include "base/probes.h"
@@ -41,24 +42,11 @@ struct Surroundings {
 
 // Returns what `call` reports to its callback, unless the disk takes too long.
 absl::Status AwaitDisk(absl::FunctionRef<void(Done)> call, absl::Duration patience = kDiskPatience) {
-  struct Answer {
-    Mutex mutex;
-    CondVar came;
-    std::optional<absl::Status> status QUORATE_GUARDED_BY(mutex);
-  };
-  const auto answer = std::make_shared<Answer>();
-  call([answer](absl::Status status) {
-    const MutexLock lock(answer->mutex);
-    answer->status = std::move(status);
-    answer->came.NotifyAll();
-  });
-  const Instant deadline = SystemClock()->Now() + patience;
-  const MutexLock lock(answer->mutex);
-  while (!answer->status.has_value() && answer->came.WaitFor(answer->mutex, deadline - SystemClock()->Now())) {
-  }
-  return answer->status.value_or(
-      MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
-                absl::StrCat("the host's disk hasn't completed a write in ", absl::FormatDuration(patience))));
+  Awaited<absl::Status> written;
+  call(written.Callback());
+  if (written.WaitFor(patience)) return written.Take();
+  return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                   absl::StrCat("the host's disk hasn't completed a write in ", absl::FormatDuration(patience)));
 }
 
 absl::Status CheckHostOptions(const QuorumHostOptions& options, Host::Parts* parts) {

@@ -5,12 +5,12 @@
 
 #include <algorithm>
 #include <atomic>
-#include <future>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/awaited.h"
 #include "base/problem_kinds.h"
 #include "base/problem_list.h"
 #include "base/text.h"
@@ -297,11 +297,10 @@ absl::Status CompleteMemberAddress(MemberPlan* plan) {
 }
 
 absl::StatusOr<NodeId> AwaitWorkerId(const MemberPlan& plan) {
-  std::promise<absl::StatusOr<NodeId>> answer;
-  std::future<absl::StatusOr<NodeId>> id = answer.get_future();
-  const auto request = RequestWorkerId(plan, [&](const absl::StatusOr<NodeId>& result) { answer.set_value(result); });
+  Awaited<absl::StatusOr<NodeId>> id;
+  const auto request = RequestWorkerId(plan, id.Callback());
   if (!request.ok()) return request.status();
-  return id.get();
+  return id.Take();
 }
 
 }  // namespace

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
-#include <future>
 #include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/awaited.h"
 #include "base/metrics_builder.h"
 #include "base/problem_kinds.h"
 #include "base/recent_problems.h"
@@ -36,11 +36,9 @@ namespace {
 // Calls `begin` with a completion callback, and waits at most `limit` for that callback.
 template <typename Begin>
 void WaitFor(absl::Duration limit, Begin begin) {
-  auto done = std::make_shared<std::promise<void>>();
-  std::future<void> future = done->get_future();
-  begin([done] { done->set_value(); });
-  // Cap the wait, because an application may pass an infinite timeout, which would overflow std::chrono's clock.
-  future.wait_for(absl::ToChronoMilliseconds(std::min(limit, absl::Hours(24))));
+  Awaited<bool> ended;
+  begin([done = ended.Callback()] { done(true); });
+  ended.WaitFor(std::min(limit, absl::Hours(24)));
 }
 
 // The leader's own row in the quorum's description carries its current time.

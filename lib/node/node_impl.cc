@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <future>
 #include <optional>
 #include <system_error>
 
@@ -27,6 +26,7 @@
 #include "node/forwarding_channel.h"
 #include "node/member_adapters.h"
 #include "node/networks.h"
+#include "quorate/blocking.h"
 #include "quorate/status.h"
 #include "raft_topics/plane.h"
 #include "raft_topics/replica_desk.h"
@@ -690,13 +690,9 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
   absl::Status& result = shutdown_result_;
   if (alive && status().fault.ok()) {
     if (broker_ != nullptr && options_.controlled_shutdown && deadline > absl::ZeroDuration()) {
-      std::promise<absl::Status> relieved;
-      std::future<absl::Status> outcome = relieved.get_future();
       // The rest of the time is for the quorum's own hand-over.
-      broker_->BeginControlledShutdown(left() * 0.7, [relieved = std::move(relieved)](absl::Status status) mutable {
-        relieved.set_value(std::move(status));
-      });
-      const absl::Status moved = outcome.get();
+      const auto moved =
+          Await<absl::Status>([&](auto done) { broker_->BeginControlledShutdown(left() * 0.7, std::move(done)); });
       // Without an active controller there is nobody to hand over to: that is as orderly as it gets.
       if (ReasonOf(moved) != Reason::kNoLeader) result = moved;
     }
@@ -704,12 +700,7 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
     data_->Stop(left() * 0.5);
     // From here on requests are refused, so that the quorum can come to rest.
     requests_->Stop(Reason::kShuttingDown, "this node is shutting down");
-    std::promise<absl::Status> handed_over;
-    std::future<absl::Status> outcome = handed_over.get_future();
-    engine_->ShutdownAsync(left(), [handed_over = std::move(handed_over)](absl::Status status) mutable {
-      handed_over.set_value(std::move(status));
-    });
-    const absl::Status quorum = outcome.get();
+    const auto quorum = Await<absl::Status>([&](auto done) { engine_->ShutdownAsync(left(), std::move(done)); });
     if (result.ok()) result = quorum;
   }
   StopParts(std::min(left(), absl::Seconds(1)));

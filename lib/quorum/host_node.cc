@@ -1,15 +1,16 @@
 #include "quorum/host_node.h"
 
 #include <algorithm>
-#include <condition_variable>
 #include <mutex>
 #include <system_error>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "base/awaited.h"
 #include "base/final_error.h"
 #include "base/problem_kinds.h"
+#include "quorate/blocking.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/guarded.h"
@@ -373,22 +374,8 @@ absl::Status HostNode::Shutdown(absl::Duration deadline) {
   }
   const Instant until = clock_->Now() + deadline;
   StopApplyingAt(until);
-  struct Waiting {
-    std::mutex mutex;
-    std::condition_variable changed;
-    std::optional<absl::Status> result;
-  };
-  auto waiting = std::make_shared<Waiting>();
-  engine_->ShutdownAsync(deadline, [waiting](absl::Status result) {
-    std::lock_guard<std::mutex> lock(waiting->mutex);
-    waiting->result = std::move(result);
-    waiting->changed.notify_one();
-  });
-  {
-    // The engine ends by `deadline` on its own clock; this wait only trusts it.
-    std::unique_lock<std::mutex> lock(waiting->mutex);
-    waiting->changed.wait(lock, [&] { return waiting->result.has_value(); });
-  }
+  // The engine ends by `deadline` on its own clock; this wait only trusts it.
+  auto result = Await<absl::Status>([&](auto done) { engine_->ShutdownAsync(deadline, std::move(done)); });
   // What is committed may be applied until the deadline, and everything that was to be completed is posted by now.
   Drain(std::max(until - clock_->Now(), absl::ZeroDuration()));
   // What is left is the source of a snapshot.
@@ -396,30 +383,18 @@ absl::Status HostNode::Shutdown(absl::Duration deadline) {
   backups_.Stop();
   engine_->Close();
   Drain(absl::ZeroDuration());
-  return *waiting->result;
+  return result;
 }
 
 void HostNode::Drain(absl::Duration patience) {
-  struct Waiting {
-    std::mutex mutex;
-    std::condition_variable changed;
-    bool done = false;
-  };
-  auto drained = std::make_shared<Waiting>();
-  apply_->Post([this, drained] {
+  Awaited<bool> drained;
+  apply_->Post([this, done = drained.Callback()] {
     completions_.RunPosted(/*reads_yield=*/false);
-    completions_.AfterRelief([drained] {
-      std::lock_guard<std::mutex> lock(drained->mutex);
-      drained->done = true;
-      drained->changed.notify_one();
-    });
+    completions_.AfterRelief([done] { done(true); });
   });
-  std::unique_lock<std::mutex> lock(drained->mutex);
-  const auto is_done = [&] { return drained->done; };
-  const absl::Duration silent = std::min(patience, absl::Hours(24)) + kSilentWait;
-  if (drained->changed.wait_for(lock, absl::ToChronoNanoseconds(silent), is_done)) return;
+  if (drained.WaitFor(std::min(patience, absl::Hours(24)) + kSilentWait)) return;
   SayWhatIsAwaited();
-  drained->changed.wait(lock, is_done);
+  drained.Take();
 }
 
 void HostNode::SayWhatIsAwaited() {

@@ -12,12 +12,11 @@
 #include "quorate/quorum_recovery.h"
 
 #include <algorithm>
-#include <chrono>
-#include <future>
 #include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/awaited.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/calling_thread.h"
@@ -187,10 +186,9 @@ class StoppedReplica {
   template <typename Result, typename Call>
   Result AwaitLog(Call call) {
     if (!has_own_log_) return executors_.Await<Result>(call);
-    const auto promise = std::make_shared<std::promise<Result>>();
-    std::future<Result> result = promise->get_future();
-    call([promise](Result given) { promise->set_value(std::move(given)); });
-    if (result.wait_for(std::chrono::minutes(1)) == std::future_status::ready) return result.get();
+    Awaited<Result> result;
+    call(result.Callback());
+    if (result.WaitFor(absl::Minutes(1))) return result.Take();
     return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
                      "the log store hasn't completed a call for a minute");
   }

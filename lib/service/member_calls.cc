@@ -1,13 +1,13 @@
 // The calls of a QuorumMember that work on any member. Its QuorumNode does the work.
 #include <algorithm>
 #include <atomic>
-#include <future>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/awaited.h"
 #include "quorate/blocking.h"
 #include "quorate/quorum_member.h"
 #include "quorate/status.h"
@@ -43,13 +43,10 @@ absl::Status AwaitRead(QuorumNode& node, absl::AnyInvocable<void()> read, absl::
   constexpr absl::Duration kForNodesOwnError = absl::Milliseconds(500);  // which names the cause
   const auto is_claimed = std::make_shared<std::atomic<bool>>(false);
   const auto claim = [is_claimed] { return !is_claimed->exchange(true); };
-  std::promise<absl::Status> ended;
-  std::future<absl::Status> result = ended.get_future();
-  BeginRead(node, std::move(read), timeout, claim,
-            [ended = std::move(ended)](absl::Status status) mutable { ended.set_value(std::move(status)); });
+  Awaited<absl::Status> result;
+  BeginRead(node, std::move(read), timeout, claim, result.Callback());
   const absl::Duration wait = std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24 * 365)) + kForNodesOwnError;
-  const bool is_late = result.wait_for(absl::ToChronoNanoseconds(wait)) == std::future_status::timeout;
-  return is_late && claim() ? service::QueryIsLate() : result.get();
+  return !result.WaitFor(wait) && claim() ? service::QueryIsLate() : result.Take();
 }
 
 }  // namespace
@@ -58,13 +55,10 @@ absl::StatusOr<std::string> QuorumMember::Write(std::string record, const WriteO
   using Result = absl::StatusOr<std::string>;
   // The result comes from the apply thread, which may hang. The node's own error gets a head start.
   const auto write = [&]() -> Result {
-    std::promise<Result> ended;
-    std::future<Result> result = ended.get_future();
-    Write(std::move(record), options,
-          [ended = std::move(ended)](Result written) mutable { ended.set_value(std::move(written)); });
+    Awaited<Result> result;
+    Write(std::move(record), options, result.Callback());
     const absl::Duration wait = std::clamp(options.timeout, absl::ZeroDuration(), absl::Hours(24 * 365));
-    if (result.wait_for(absl::ToChronoNanoseconds(wait + absl::Milliseconds(500))) == std::future_status::ready)
-      return result.get();
+    if (result.WaitFor(wait + absl::Milliseconds(500))) return result.Take();
     return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
                      "the write's deadline passed while this member's state machine, or a callback, held its thread");
   };

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/awaited.h"
 #include "base/caught.h"
 #include "base/guarded_log_sink.h"
 #include "base/mutex.h"
@@ -196,23 +197,12 @@ class QuorumMemberImpl final : public QuorumMember {
 
 // Like ReadBarrierAndWait, but keeps its deadline even while the apply thread is busy and can't deliver the result.
 absl::Status AwaitBarrier(QuorumNode& node, Instant deadline) {
-  struct Answer {
-    Mutex mutex;
-    CondVar came;
-    std::optional<absl::Status> status QUORATE_GUARDED_BY(mutex);
-  };
-  const auto answer = std::make_shared<Answer>();
   // The node accepts only a positive, finite timeout.
   const absl::Duration timeout = std::clamp(deadline - SystemClock()->Now(), absl::Milliseconds(1), absl::Minutes(1));
-  node.ReadBarrier(timeout, [answer](const absl::StatusOr<Offset>& applied) {
-    const MutexLock lock(answer->mutex);
-    answer->status = applied.status();
-    answer->came.NotifyAll();
-  });
-  const MutexLock lock(answer->mutex);
-  while (!answer->status.has_value() && answer->came.WaitFor(answer->mutex, deadline - SystemClock()->Now())) {
-  }
-  return answer->status.value_or(absl::DeadlineExceededError("it isn't known to have applied all committed records"));
+  Awaited<absl::StatusOr<Offset>> applied;
+  node.ReadBarrier(timeout, applied.Callback());
+  if (applied.WaitFor(deadline - SystemClock()->Now())) return applied.Take().status();
+  return absl::DeadlineExceededError("it isn't known to have applied all committed records");
 }
 
 // The node announces no change of its readiness, so WaitUntilReady polls.

@@ -1,10 +1,10 @@
 #include "test_cluster/leader_mover.h"
 
-#include <future>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "quorate/blocking.h"
 #include "quorate/status.h"
 #include "test_cluster/cluster_faults.h"
 #include "wire/codec.h"
@@ -37,15 +37,14 @@ LeaderMover::LeaderMover(std::unique_ptr<net::IoThread> thread, const Endpoint& 
 template <typename Response, typename Request>
 absl::StatusOr<Response> LeaderMover::Call(const Request& request) {
   using Reply = absl::StatusOr<client::ClientCall::Response>;
-  std::promise<Reply> replied;
-  std::future<Reply> future = replied.get_future();
   client::ClientCall call;
   call.api = &wire::ApiOf(Request::kKey);
   call.timeout = 2 * absl::Milliseconds(kMoveTimeoutMs);
   call.encode = [request](const wire::RequestHeader& header) { return wire::EncodeRequestFrame(header, request); };
-  call.done = [replied = std::move(replied)](Reply reply) mutable { replied.set_value(std::move(reply)); };
-  connection_->Call(std::move(call));
-  const Reply reply = future.get();
+  const auto reply = Await<Reply>([&](auto done) {
+    call.done = std::move(done);
+    connection_->Call(std::move(call));
+  });
   if (!reply.ok()) return reply.status();
   return wire::Decode<Response>(reply->body, reply->version);
 }

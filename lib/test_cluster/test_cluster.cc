@@ -21,6 +21,7 @@
 #include "net/resolver.h"
 #include "node/declared_topics.h"
 #include "node/key_service.h"
+#include "quorate/blocking.h"
 #include "quorate/cluster_name.h"
 #include "quorate/file_system.h"
 #include "quorate/status.h"
@@ -743,23 +744,12 @@ absl::Status Cluster::CreateTopic(NewTopic topic) {
     if (Node* each = node(id); each != nullptr && !faults_.IsIsolated(NodeId(id))) up.push_back(each);
   }
   if (up.empty()) return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "all nodes are down or isolated");
-  struct Response {
-    std::mutex mutex;
-    std::condition_variable came;
-    std::optional<absl::Status> status;
-  };
-  const auto response = std::make_shared<Response>();
   const std::string name = topic.name;
   if (given_.state_machines.contains(name)) topic.configs.emplace(kDataPlaneKey, "raft");
-  up.front()->CreateTopics({std::move(topic)}, false, given_.start_timeout,
-                           [response](absl::StatusOr<std::vector<TopicResult>> results) {
-                             const std::lock_guard<std::mutex> lock(response->mutex);
-                             response->status = results.ok() ? results->front().status : results.status();
-                             response->came.notify_all();
-                           });
-  std::unique_lock<std::mutex> lock(response->mutex);
-  response->came.wait(lock, [&] { return response->status.has_value(); });
-  if (!response->status->ok()) return *response->status;
+  const auto results = quorate::Await<absl::StatusOr<std::vector<TopicResult>>>(
+      [&](auto done) { up.front()->CreateTopics({std::move(topic)}, false, given_.start_timeout, std::move(done)); });
+  if (!results.ok()) return results.status();
+  if (!results->front().status.ok()) return results->front().status;
   for (Node* each : up) {
     const auto is_led = [&name](const MetadataImage& image) { return IsLed(image, name); };
     if (!Watcher::Wait(each, is_led, given_.start_timeout)) {

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <future>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -13,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "journal/errors.h"
 #include "journal/file_names.h"
+#include "quorate/blocking.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -106,11 +106,7 @@ absl::Status StoppedNode::CloseJournal() {
   return status;
 }
 
-absl::Status AwaitJournal(absl::FunctionRef<void(journal::Journal::Done)> call) {
-  const auto response = std::make_shared<std::promise<absl::Status>>();
-  call([response](absl::Status status) { response->set_value(std::move(status)); });
-  return response->get_future().get();
-}
+absl::Status AwaitJournal(absl::FunctionRef<void(journal::Journal::Done)> call) { return Await<absl::Status>(call); }
 
 // Kafka locks the file `.lock` with fcntl(2). This function calls fcntl itself, because File::TryLock doesn't see such
 // a lock.

@@ -1,7 +1,6 @@
 #include "transfer/stored_metadata.h"
 
 #include <atomic>
-#include <future>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "metadata/image_snapshot.h"
 #include "metadata/replay_batch.h"
 #include "quorate/batch.h"
+#include "quorate/blocking.h"
 #include "quorate/metadata_directory.h"
 #include "quorum/recover.h"
 #include "quorum/snapshot_file.h"
@@ -29,10 +29,7 @@ absl::StatusOr<MetadataImagePtr> ReadSnapshot(SnapshotStore* snapshots, LogPosit
 }
 
 absl::StatusOr<std::vector<Batch>> Read(LogStore* log, Offset from) {
-  const auto response = std::make_shared<std::promise<absl::StatusOr<std::vector<Batch>>>>();
-  log->Read(from, kReadBytes,
-            [response](absl::StatusOr<std::vector<Batch>> batches) { response->set_value(std::move(batches)); });
-  return response->get_future().get();
+  return Await<absl::StatusOr<std::vector<Batch>>>([&](auto done) { log->Read(from, kReadBytes, std::move(done)); });
 }
 
 }  // namespace

@@ -7,7 +7,6 @@
 #include <csignal>
 #include <cstdint>
 #include <cstring>
-#include <future>
 #include <map>
 #include <memory>
 #include <optional>
@@ -33,6 +32,7 @@
 #include "cli/server/summarizing_log.h"
 #include "cli/server/systemd.h"
 #include "cli/storage/storage_format.h"
+#include "quorate/blocking.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/node.h"
@@ -297,11 +297,9 @@ class Server {
   // A client that is told of the new leaders moves at once. A client that loses its connection first reconnects, and
   // that hangs if the address has vanished with its container.
   void HandOverAndLinger(absl::Duration timeout) {
-    std::promise<absl::Status> promise;
-    std::future<absl::Status> moved = promise.get_future();
-    node_->BeginControlledShutdown(
-        timeout, [promise = std::move(promise)](absl::Status status) mutable { promise.set_value(std::move(status)); });
-    if (moved.get().ok()) signals_->Wait(std::min(timeout, absl::Milliseconds(args_.shutdown_linger_ms)));
+    const auto moved =
+        Await<absl::Status>([&](auto done) { node_->BeginControlledShutdown(timeout, std::move(done)); });
+    if (moved.ok()) signals_->Wait(std::min(timeout, absl::Milliseconds(args_.shutdown_linger_ms)));
   }
 
   int Stop() {

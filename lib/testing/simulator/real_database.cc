@@ -4,9 +4,9 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "base/awaited.h"
 #include "base/crc32c.h"
 #include "base/little_endian.h"
-#include "base/mutex.h"
 #include "quorate/system.h"
 #include "quorum/checkpoint_stream.h"
 #include "quorum/database_note.h"
@@ -167,22 +167,10 @@ absl::Status RealDatabase::Sync() {
 
 // Virtual time stands still meanwhile, so the application's threads can't change the order of events.
 absl::Status RealDatabase::AwaitCheckpoint(const std::string& directory) {
-  struct Ending {
-    Mutex mutex;
-    CondVar came;
-    std::optional<absl::Status> status QUORATE_GUARDED_BY(mutex);
-  };
-  const auto ending = std::make_shared<Ending>();
-  machine_->Checkpoint(directory, [ending](absl::Status status) {
-    const MutexLock lock(ending->mutex);
-    ending->status = std::move(status);
-    ending->came.NotifyAll();
-  });
-  const Instant deadline = SystemClock()->Now() + kRealCheckpointWaitMax;
-  const MutexLock lock(ending->mutex);
-  while (!ending->status.has_value() && ending->came.WaitFor(ending->mutex, deadline - SystemClock()->Now())) {
-  }
-  return ending->status.value_or(absl::DeadlineExceededError("it hasn't called done within a minute"));
+  Awaited<absl::Status> ending;
+  machine_->Checkpoint(directory, ending.Callback());
+  if (ending.WaitFor(kRealCheckpointWaitMax)) return ending.Take();
+  return absl::DeadlineExceededError("it hasn't called done within a minute");
 }
 
 void RealDatabase::Checkpoint(const std::string& directory, Done done) {
