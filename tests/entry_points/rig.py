@@ -15,13 +15,20 @@ from pathlib import Path
 from typing import TypeVar
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "operations"))
+from links import NarrowRelay  # noqa: E402
 from nodes import IDS, Nodes, free_ports, require, wait_until  # noqa: E402
 
 KINDS = ("member", "host", "cluster", "node")
 CLIENT = 9
+BEHIND_RELAY = "127.0.0.2"
 PATIENCE_S = 30.0  # the faults that the table guards against last far longer
 Item = TypeVar("Item")
 Result = TypeVar("Result")
+
+
+def relay_narrowly(port: int, bytes_per_s: int) -> None:
+    """Listens at the port in place of a process that binds BEHIND_RELAY."""
+    NarrowRelay(port, BEHIND_RELAY, port).bytes_per_s = bytes_per_s
 
 
 def each(call: Callable[[Item], Result], items: Iterable[Item]) -> list[Result]:

@@ -6,18 +6,17 @@ are all slow, and a large record on narrow links, must cause no election.
 """
 
 import argparse
-import socket
 import sys
 import tempfile
-import threading
 import time
 from collections import namedtuple
-from contextlib import suppress
 from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "bench/compare/groups"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "operations"))
 from hosts import IDS, Hosts, Unfinished  # noqa: E402
+from links import NarrowRelay  # noqa: E402
 
 SICK = 3
 FOREVER_MS = 10**9
@@ -25,45 +24,8 @@ Report = namedtuple("Report", "leaders commits messages elections hosts_down asl
 LEAVE_SECONDS, RATE_SHARE = 5, 0.8  # the targets
 
 
-def spawn(work, *arguments):
-    threading.Thread(target=work, args=arguments, daemon=True).start()
-
-
 def verdict(is_met):
     return "meets" if is_met else "MISSES"
-
-
-class Relay:
-    """Carries one host's connections to another, at `rate` bytes a second in each direction."""
-
-    def __init__(self, port):
-        self.rate = None
-        self.server = socket.create_server(("127.0.0.1", 0))
-        spawn(self.serve, port)
-
-    def serve(self, port):
-        with suppress(OSError):
-            while True:
-                near = self.server.accept()[0]
-                try:
-                    far = socket.create_connection(("127.0.0.1", port))
-                except OSError:
-                    near.close()
-                    continue
-                spawn(self.pump, near, far)
-                spawn(self.pump, far, near)
-
-    def pump(self, source, sink):
-        due = 0.0
-        with suppress(OSError):
-            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := source.recv(self.rate // 50 if self.rate else 1 << 18):
-                if self.rate:
-                    due = max(due, time.monotonic() - 0.02) + len(data) / self.rate
-                    time.sleep(max(0, due - time.monotonic()))
-                sink.sendall(data)
-        with suppress(OSError):
-            sink.shutdown(socket.SHUT_RDWR)
 
 
 class Ward:
@@ -81,8 +43,8 @@ class Ward:
             for other, member in zip(IDS, voters.split(","), strict=True):
                 port = int(member.split(":")[1])
                 if other != id and relayed({id, other}):
-                    self.relays.append(Relay(port))
-                    port = self.relays[-1].server.getsockname()[1]
+                    self.relays.append(NarrowRelay(port))
+                    port = self.relays[-1].port
                 members.append(f"{other}@127.0.0.1:{port}")
             self.hosts.members = ",".join(members)
             self.hosts.start(id, create=True)
@@ -91,7 +53,7 @@ class Ward:
     def stop(self):
         self.hosts.kill_all()
         for relay in self.relays:
-            relay.server.shutdown(socket.SHUT_RDWR)
+            relay.stop_listening()
 
     def until(self, failure, condition):
         began = time.monotonic()
@@ -127,7 +89,7 @@ class Ward:
 
     def narrow(self, rate):
         for relay in self.relays:
-            relay.rate = rate
+            relay.bytes_per_s = rate
 
     def load(self):
         self.tell_all("load", self.arguments.callers, 1000)

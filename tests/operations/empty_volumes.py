@@ -3,57 +3,30 @@
     empty_volumes.py PROGRAM [CASE…]
 """
 
-import math
 import re
 import signal
-import socket
 import sys
-import threading
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from functools import partial
 
 from confluent_kafka.admin import AdminClient, ConfigResource
 from containers import Containers
-from nodes import IDS, TIMEOUT_S, free_ports, require, three_nodes, wait_until
+from links import NarrowRelay
+from nodes import IDS, TIMEOUT_S, require, three_nodes, wait_until
 from quorum_files import log_batches, snapshots, whole_snapshots
 
 SEVERAL_ELECTIONS_S = 3.0
 ALL_ANSWERS: dict[str, object] = {"quorate.quorum.founding": "all"}
 
 
-class Relays:
-    """Stands before the controllers' ports, and limits each connection to `bytes_per_second`."""
-
-    def __init__(self, nodes: Containers) -> None:
-        self.bytes_per_second = math.inf
-        for node, port in zip(IDS, free_ports(len(IDS)), strict=True):
-            nodes.addresses[node] = f"127.0.0.1:{port}"
-            nodes.settings[node]["advertised.listeners"] = (
-                f"PLAINTEXT://127.0.0.1:{nodes.broker_ports[node]},CONTROLLER://127.0.0.1:{port}")
-            server = socket.create_server(("127.0.0.1", port))
-            threading.Thread(target=self.accept, args=(server, nodes.controller_ports[node]), daemon=True).start()
-
-    def accept(self, server: socket.socket, port: int) -> None:
-        while True:
-            near = server.accept()[0]
-            try:
-                far = socket.create_connection(("127.0.0.1", port))
-            except OSError:
-                near.close()
-                continue
-            for ends in ((near, far), (far, near)):
-                ends[0].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                threading.Thread(target=self.copy, args=ends, daemon=True).start()
-
-    def copy(self, source: socket.socket, target: socket.socket) -> None:
-        with suppress(OSError):
-            while data := source.recv(1 << 16):
-                time.sleep(len(data) / self.bytes_per_second)
-                target.sendall(data)
-        with suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)
+def relay_controllers(nodes: Containers) -> list[NarrowRelay]:
+    relays = [NarrowRelay(nodes.controller_ports[node]) for node in IDS]
+    for node, relay in zip(IDS, relays, strict=True):
+        nodes.addresses[node] = f"127.0.0.1:{relay.port}"
+        nodes.settings[node]["advertised.listeners"] = (
+            f"PLAINTEXT://127.0.0.1:{nodes.broker_ports[node]},CONTROLLER://127.0.0.1:{relay.port}")
+    return relays
 
 
 def require_never(nodes: Containers, what: str, happens: Callable[[], bool]) -> None:
@@ -117,7 +90,7 @@ def pad_metadata(nodes: Containers, size: int) -> None:
 
 def restart_during_catch_up(nodes: Containers) -> None:
     """One node lags, a second gets its old directory id on an empty volume, and all restart while it catches up."""
-    relays = Relays(nodes)
+    relays = relay_controllers(nodes)
     nodes.use_initial_controllers()
     found(nodes)
     nodes.stop(3)
@@ -125,13 +98,15 @@ def restart_during_catch_up(nodes: Containers) -> None:
     nodes.tool("topics", "--create", "--topic", "acknowledged", "--replica-assignment", "1:2")
     nodes.kill(1)
     nodes.wipe(2)
-    relays.bytes_per_second = 3_000_000
+    for relay in relays:
+        relay.bytes_per_s = 3_000_000
     patient: dict[str, object] = {"controller.quorum.fetch.timeout.ms": 5000, "quorate.quorum.silence.min.ms": 5000}
     nodes.configure(patient)
     nodes.start(2, 3, 1)
     wait_until("a part of the log is copied", lambda: any(log_batches(nodes.data(2))))
     nodes.kill(*IDS)
-    relays.bytes_per_second = math.inf
+    for relay in relays:
+        relay.bytes_per_s = None
     nodes.configure(dict.fromkeys(patient, 600))
     nodes.start(2, 3)
     if mentions(nodes, 2, b"acknowledged") or mentions(nodes, 3, b"acknowledged"):

@@ -21,26 +21,31 @@ LATENESS_S = (0.5, 3.0)  # how long after an outage the held bytes arrive, as wi
 class Relay:
     """Listens at a node's advertised address."""
 
-    def __init__(self, target: int) -> None:
+    def __init__(self, target: int, target_host: str = "127.0.0.1", port: int | None = None) -> None:
         self.target = target  # the port to which new connections lead
+        self.target_host = target_host
         self.cut_from: set[int] = set()  # the brokers whose connections are silent
         self.connections: set[socket.socket] = set()
-        (self.port,) = free_ports(1)
-        listener = socket.create_server(("127.0.0.1", self.port))
-        threading.Thread(target=self.accept, args=(listener,), daemon=True).start()
+        self.port = port or free_ports(1)[0]
+        self.listener = socket.create_server(("127.0.0.1", self.port))
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def stop_listening(self) -> None:
+        self.listener.shutdown(socket.SHUT_RDWR)
 
     def break_connections(self) -> None:
         for connection in list(self.connections):
             with suppress(OSError):
                 connection.shutdown(socket.SHUT_RDWR)
 
-    def accept(self, listener: socket.socket) -> None:
-        while True:
-            threading.Thread(target=self.serve, args=(listener.accept()[0],), daemon=True).start()
+    def accept(self) -> None:
+        with suppress(OSError):
+            while True:
+                threading.Thread(target=self.serve, args=(self.listener.accept()[0],), daemon=True).start()
 
     def serve(self, near: socket.socket) -> None:
         self.connections.add(near)
-        with near, suppress(OSError), socket.create_connection(("127.0.0.1", self.target)) as far:
+        with near, suppress(OSError), socket.create_connection((self.target_host, self.target)) as far:
             client_id = re.search(rb"broker-(\d)", near.recv(100, socket.MSG_PEEK))
             caller = int(client_id[1]) if client_id else -1
             if caller not in self.cut_from:
@@ -89,6 +94,24 @@ class FarRelay(Relay):
                 under_way.put((sent_at + self.round_trip_s / 2, data))
         under_way.put(None)
         deliverer.join()
+
+
+class NarrowRelay(Relay):
+    """Limits each connection to `bytes_per_s` in each direction. The limit may change while connections are open."""
+
+    bytes_per_s: int | None = None
+
+    def copy(self, source: socket.socket, sink: socket.socket, caller: int) -> None:
+        due = 0.0
+        with suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(self.bytes_per_s // 50 if self.bytes_per_s else 1 << 18):
+                if rate := self.bytes_per_s:
+                    due = max(due, time.monotonic() - 0.02) + len(data) / rate
+                    time.sleep(max(0, due - time.monotonic()))
+                sink.sendall(data)
+        with suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
 
 
 class LinkedNodes(Nodes):
