@@ -19,14 +19,17 @@ def label(name: str) -> str:
     return re.sub(r"\W+", "_", name.lower())
 
 
-def read_index() -> dict[str, dict[str, str]]:
-    """Returns, for each group, its headers and their summaries."""
-    groups: dict[str, dict[str, str]] = {}
-    for section in INDEX.read_text().split("\n## ")[1:]:
-        rows = re.findall(r"^\| (`.*?) \| (.*) \|$", section, re.MULTILINE)
-        groups[section.splitlines()[0]] = {header: re.sub(r"\[(.*?)\]\(.*?\)", r"\1", summary)
-                                           for names, summary in rows for header in re.findall(r"`(.*?)`", names)}
-    return groups
+def read_sections() -> dict[str, list[str]]:
+    """Returns the paragraphs and tables of each group, without their links."""
+    text = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", INDEX.read_text())
+    sections = (section.strip().split("\n\n") for section in text.split("\n## ")[1:])
+    return {group: blocks for group, *blocks in sections}
+
+
+def headers_in(block: str) -> dict[str, str]:
+    """Returns the headers and their summaries, if the block is a table of headers."""
+    rows = re.findall(r"^\| (`.*?) \| (.*) \|$", block, re.MULTILINE) if block.startswith("| header |") else []
+    return {header: summary for names, summary in rows for header in re.findall(r"`(.*?)`", names)}
 
 
 def escape(text: str) -> str:
@@ -55,7 +58,8 @@ def convert_code(line: str, page: str) -> str:
 
 def convert_header(path: Path) -> Iterator[str]:
     name = path.relative_to(HEADERS).as_posix()
-    group, summary = next((group, headers[name]) for group, headers in read_index().items() if name in headers)
+    group, summary = next((group, headers[name]) for group, blocks in read_sections().items()
+                          for headers in map(headers_in, blocks) if name in headers)
     runs = groupby(path.read_text().splitlines(), lambda line: line.lstrip().startswith("//"))
     yield f"/// \\defgroup {label(name)} {name}\n/// \\ingroup {label(group)}\n/// \\brief {escape(summary)}\n///"
     yield from document([line for line in next(runs)[1] if not line.startswith("// File:")])
@@ -69,12 +73,17 @@ def convert_header(path: Path) -> Iterator[str]:
 
 
 def main_page() -> Iterator[str]:
-    groups = read_index()
+    groups = read_sections()
     yield "/// \\mainpage API reference"
-    for group, headers in groups.items():
-        yield f"/// ## {group}\n/// | header | contents |\n/// |---|---|"
-        yield from (f"/// | \\ref {label(name)} | {escape(summary)} |" for name, summary in headers.items())
-        yield "///"
+    for group, blocks in groups.items():
+        yield f"/// ## {group}"
+        for block in blocks:
+            if headers := headers_in(block):
+                yield "/// | header | contents |\n/// |---|---|"
+                yield from (f"/// | \\ref {label(name)} | {escape(summary)} |" for name, summary in headers.items())
+            else:
+                yield from (f"/// {line if line.startswith('|-') else escape(line)}" for line in block.splitlines())
+            yield "///"
     yield from (f"\n/// \\defgroup {label(group)} {group}" for group in groups)
 
 

@@ -4,8 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "quorate/blocking.h"
-#include "quorate/quorum_member.h"
+#include "quorate/consensus.h"
 
 namespace {
 

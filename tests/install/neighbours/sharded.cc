@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "quorate/cluster_member.h"
+#include "quorate/cluster.h"
 
 namespace {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "quorate/node.h"
+#include "quorate/broker.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/system.h"
 
