@@ -7,7 +7,7 @@
 //    0  u32 magic "QRB1"        16  i64 base offset
 //    4  u32 length of all       24  i32 epoch
 //    8  u32 CRC-32C of [12,…)   28  u32 record count
-//   12  u8  version = 1         32  i64 append time, ms since 1970 (display only)
+//   12  u8  version = 1         32  i64 append time, ms since 1970 (the source of the quorum's time)
 //   13  u8  kind                40  u64 low half of the cluster id
 //   14  u16 zero                48  records: u32 length, bytes; offsets are base offset + index
 #ifndef QUORATE_BATCH_H_

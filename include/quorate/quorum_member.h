@@ -144,7 +144,8 @@ class QuorumMember {
   // Blocks while the log is recovered. If a step fails, Open closes everything that it has opened, and returns that
   // step's error.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> Open(QuorumMemberOptions options);
-  // Like Open, but without gRPC: the port serves no ProposalService, and members of an earlier release can't take part.
+  // Like Open, but without gRPC: the port serves no ProposalService. Members that speak only gRPC can't take part:
+  // those of release 0.2, and those whose `listener.serve_tcp` is false.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> OpenTcp(QuorumMemberOptions options);
   virtual ~QuorumMember() = default;  // calls Shutdown with a deadline of zero
 

@@ -1,6 +1,6 @@
 // File: quorate/transport.h
 //
-// How quorum members reach each other, as an interface. quorate brings an in-process adapter and one
+// How quorum members reach each other, as an interface. quorate brings an in-process adapter, one over TCP and one
 // over gRPC (quorate/transport_adapters.h); a host may bring its own and run the conformance suite of
 // quorate::testing on it. quorate/peer_codec.h turns messages into bytes for it.
 //
