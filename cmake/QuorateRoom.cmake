@@ -112,7 +112,7 @@ if(NOT QUORATE_RDKAFKA)
   set(RDKAFKA_FOUND OFF)
 endif()
 
-# Static, unless BUILD_SHARED_LIBS is on. Before 1.0, each minor version has its own ABI.
+# Static, unless BUILD_SHARED_LIBS is on. Each minor version has its own ABI.
 function(quorate_library target)
   add_library(${target} ${ARGN})
   if(BUILD_SHARED_LIBS)

@@ -4,6 +4,7 @@
 #include "absl/strings/str_split.h"
 #include "cli/harness.h"
 #include "cli/temp_dir.h"
+#include "quorate/version.h"
 #include "support/catch.h"
 
 namespace quorate::cli {
@@ -49,8 +50,8 @@ TEST_CASE("Help and version go to the standard output and are no failure", "[cli
   CHECK(help.err.empty());
   for (const char* command : {"server", "storage", "topics", "metadata-quorum"})
     CHECK_THAT(help.out, Contains(command));
-  CHECK_THAT(Run(&cluster, {"quorate", "--version"}).out, Contains("quorate 0."));
-  CHECK_THAT(Run(&cluster, {"kafka-topics.sh", "--version"}).out, Contains("quorate 0."));
+  CHECK_THAT(Run(&cluster, {"quorate", "--version"}).out, Contains("quorate " QUORATE_VERSION_STRING));
+  CHECK_THAT(Run(&cluster, {"kafka-topics.sh", "--version"}).out, Contains("quorate " QUORATE_VERSION_STRING));
   CHECK_THAT(Run(&cluster, {"quorate", "topics", "--help"}).out, Contains("--replication-factor"));
 }
 
@@ -145,7 +146,7 @@ TEST_CASE("What Kafka's tools take is taken: one dash, the version of every tool
              Contains("'--bootstrap-server' belongs after quorate cluster list-endpoints"));
   CHECK_THAT(Run(&cluster, {"quorate", "topics", "-lst"}).err, Contains("isn't an option of quorate topics"));
   for (const char* tool : {"storage", "metadata-quorum", "topics", "server"}) {
-    CHECK_THAT(Run(&cluster, {"quorate", tool, "--version"}).out, Contains("quorate 0."));
+    CHECK_THAT(Run(&cluster, {"quorate", tool, "--version"}).out, Contains("quorate " QUORATE_VERSION_STRING));
   }
 }
 

@@ -1,4 +1,7 @@
-"""The installed CMake package works under any policies of the application, and leaves them as they are."""
+"""The installed CMake package works under any policies of the application, and leaves them as they are.
+
+It also serves applications that ask for an earlier release.
+"""
 
 import re
 import unittest
@@ -25,6 +28,19 @@ class Package(unittest.TestCase):
         (project.source / "CMakeLists.txt").write_text(lines + POLICIES_ARE_KEPT)
         project.configure(f"-Dquorate_DIR={next(PREFIX.glob('lib*/**/cmake/quorate'))}")
         self.assertIn("libquorate_member", project.commands("tickets")[-1])
+
+    def test_a_request_for_an_earlier_release_finds_it(self) -> None:
+        project = Project(new_folder())
+        (project.source / "CMakeLists.txt").write_text("""
+            cmake_minimum_required(VERSION 3.25)
+            project(earlier CXX)
+            find_package(quorate ${WANTED} REQUIRED COMPONENTS quorum)
+        """)
+        package = f"-Dquorate_DIR={next(PREFIX.glob('lib*/**/cmake/quorate'))}"
+        for wanted in ("0.1", "0.4", "0.5", "1.0"):
+            with self.subTest(wanted):
+                project.configure(package, f"-DWANTED={wanted}")
+        self.assertIn("requested version", project.configure(package, "-DWANTED=2.0", fails=True))
 
 
 if __name__ == "__main__":
