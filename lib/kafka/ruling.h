@@ -20,10 +20,8 @@
 #include <string>
 #include <type_traits>
 #include <utility>
-#include <variant>
 #include <vector>
 
-#include "groups/requests.h"
 #include "kafka/api_table.h"
 #include "kafka/fill_error.h"
 #include "kafka/guard.h"
@@ -87,6 +85,17 @@ void ExplainRefusal(Result* result) {
     if (std::optional<std::string> text = RefusalText(result->error_code)) result->error_message = *std::move(text);
   }
 }
+
+// Makes the response that refuses a whole request. The group APIs have a specialization beside their routing, because
+// their coordinator knows where each version carries an error.
+template <typename Request>
+struct Refuser {
+  static typename Request::Response Refuse(const Request& request, int16_t /*version*/, wire::ErrorCode error) {
+    typename Request::Response response;
+    FillError(request, error, &response);
+    return response;
+  }
+};
 
 template <typename RequestType>
 class Ruling : public AnyRuling {
@@ -157,12 +166,7 @@ class Ruling : public AnyRuling {
   }
 
   [[nodiscard]] Response Refusal(const Request& refused, wire::ErrorCode error) const {
-    Response response;
-    if constexpr (std::is_constructible_v<groups::Request, Request>) {
-      response = std::get<Response>(groups::Refuse(refused, call.version(), error));
-    } else {
-      FillError(refused, error, &response);
-    }
+    Response response = Refuser<Request>::Refuse(refused, call.version(), error);
     ExplainRefusal(&response);
     return response;
   }

@@ -21,8 +21,7 @@ BROKER_LIBRARIES = [
     *(f"^quorate::{name}$" for name in ("journal", "groups", "transactions", "shares", "broker", "wire", "oauth")),
     "gRPC::", "LIBSNAPPY", "LIBLZ4", "LIBZSTD", "LIBJANSSON",
 ]
-# groups/requests.h only lists messages, for the access rules.
-BROKER_HEADERS = ["^journal/", r"^groups/(?!requests\.h)", "^transactions/", "^shares/", "^oauth/", "^transport/grpc_",
+BROKER_HEADERS = ["^journal/", "^groups/", "^transactions/", "^shares/", "^oauth/", "^transport/grpc_",
                   "^wire/compression", "^wire/record", "^broker/partition", r"^broker/replicas\.h",
                   "^broker/coordinator/"]
 # These are mangled names. zlib's deflate is allowed, because it compresses the status page.

@@ -6,8 +6,10 @@
 #ifndef QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_
 #define QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -16,12 +18,24 @@
 #include "absl/strings/strip.h"
 #include "broker/coordinator/coordinators.h"
 #include "broker/replicas.h"
+#include "groups/requests.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
+#include "kafka/ruling.h"
 #include "wire/coordinator_key.h"
 #include "wire/errors.h"
 
 namespace quorate::kafka {
+
+template <typename Request>
+concept GroupRequest = std::is_constructible_v<groups::Request, Request>;
+
+template <GroupRequest Request>
+struct Refuser<Request> {
+  static typename Request::Response Refuse(const Request& request, int16_t version, wire::ErrorCode error) {
+    return std::get<typename Request::Response>(groups::Refuse(request, version, error));
+  }
+};
 
 // Returns a description of the client, for the coordinator. The client's host is formatted as in Kafka, with a leading
 // slash and no port ("/127.0.0.1").
