@@ -91,14 +91,14 @@ setup_run() {
 source "$SETUP_ROOT/cmake/packages.sh"
 source "$SETUP_ROOT/cmake/build.sh"
 
-# Kafka's own Java client and tools, from Maven Central, for tests/clients. Fails if they can't be had.
+# Kafka's own Java client and tools, from Maven Central, for tests/processes/kafka_clients. Fails if they can't be had.
 setup_java_client() {
   local libraries=$SETUP_ROOT/build/clients/java
-  [[ ! -e $libraries/complete || $SETUP_ROOT/tests/clients/java/pom.xml -nt $libraries/complete ]] || return 0
+  [[ ! -e $libraries/complete || $SETUP_ROOT/tests/processes/kafka_clients/java/pom.xml -nt $libraries/complete ]] || return 0
   [[ -z ${QUORATE_SKIP_SETUP:-} ]] || return 1
   setup_say "Fetching Kafka's Java client with Maven"
   mkdir -p "$SETUP_LOGS"
-  if mvn -B -q -f "$SETUP_ROOT/tests/clients/java/pom.xml" dependency:copy-dependencies -DoutputDirectory="$libraries" \
+  if mvn -B -q -f "$SETUP_ROOT/tests/processes/kafka_clients/java/pom.xml" dependency:copy-dependencies -DoutputDirectory="$libraries" \
     >"$SETUP_LOGS/java-client.log" 2>&1 </dev/null; then
     touch "$libraries/complete"
   else

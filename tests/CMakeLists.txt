@@ -19,15 +19,16 @@ include(QuorateSimulated)
 # The Python for which cmake/packages.sh installs Kafka's client.
 find_program(QUORATE_CLIENT_PYTHON python3 HINTS ${PROJECT_SOURCE_DIR}/build/conda/bin /usr/bin NO_CACHE)
 
-quorate_add_to_layer(consensus base raft scenarios storage transport quorum databases testing simulator models)
+quorate_add_to_layer(consensus base raft scenarios storage transport quorum service/databases testing simulator models)
 if(QUORATE_GRPC)
   quorate_add_to_layer(consensus multiraft net service)
   quorate_add_to_layer(cluster config security metadata controller layers)
-  quorate_add_to_layer(broker wire journal partition groups transactions shares broker)
+  quorate_add_to_layer(broker wire broker/journal cluster/partition broker/groups broker/transactions broker/shares broker)
   # These share programs with the broker's tests.
-  quorate_add_to_layer(cluster requests reports shards)
-  quorate_add_to_layer(broker kafka client http oauth auth monitor transfer node test_cluster cluster_simulator cli cluster
-    clients release operations entry_points blackbox bounds)
+  quorate_add_to_layer(cluster cluster/requests cluster/reports cluster/data_plane)
+  quorate_add_to_layer(broker cluster/server broker/client cluster/health broker/oauth cluster/auth cluster/health/monitor
+    node/transfer node node/test_cluster simulator/cluster cli cluster processes/kafka_clients release
+    processes/operations processes/entry_points blackbox processes/bounds)
 endif()
 foreach(folder docs fuzz install mutants scripts tidy)
   add_subdirectory(${folder})

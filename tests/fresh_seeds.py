@@ -35,10 +35,10 @@ SIMULATORS = {
         "--canary --commit --cover --failures --fresh --hashes --jobs --minutes --mutant --mutants --mutants-all "
         "--no-shrink --replay --report --seeds-per-mutant --trace",
         combinations=("--sessions --static",), search_flags=("--no-shrink",)),
-    "host": Simulator("tests/multiraft/quorate-host-sim", "--first",
+    "host": Simulator("tests/simulator/host/quorate-host-sim", "--first",
                       "--large-load --last --mutants --twice --verbose"),
     "cluster": Simulator(
-        "tests/cluster_simulator/quorate-cluster-sim", "--seeds",
+        "tests/simulator/cluster/quorate-cluster-sim", "--seeds",
         "--counts --ignore --shrink --trace --twice --with --without",
         combinations=("--shares-only --moves",)),
 }

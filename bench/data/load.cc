@@ -13,11 +13,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "broker/batches/record_batch.h"
 #include "data/client.h"
 #include "data/rows.h"
 #include "quorate/status.h"
 #include "wire/messages/fetch.h"
-#include "wire/record_batch.h"
 
 namespace quorate::bench {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "broker/batches/batch_builder.h"
 #include "quorate/status.h"
-#include "wire/batch_builder.h"
 #include "wire/messages/metadata.h"
 #include "wire/messages/produce.h"
 

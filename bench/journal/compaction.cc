@@ -12,11 +12,11 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "journal/journal.h"
+#include "broker/batches/batch_builder.h"
+#include "broker/batches/record_batch.h"
+#include "broker/batches/records.h"
+#include "broker/journal/journal.h"
 #include "quorate/system.h"
-#include "wire/batch_builder.h"
-#include "wire/record_batch.h"
-#include "wire/records.h"
 
 namespace quorate::bench {
 namespace {

@@ -14,11 +14,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/batches/batch_builder.h"
+#include "broker/batches/record_batch.h"
 #include "counting_files.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "wire/batch_builder.h"
-#include "wire/record_batch.h"
 
 namespace quorate::bench {
 namespace {

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "journal/journal.h"
+#include "broker/journal/journal.h"
 #include "support/histogram.h"
 
 namespace quorate::bench {

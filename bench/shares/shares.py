@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2]))
-from tests.operations.nodes import IDS, Nodes, require, three_nodes, wait_until
+from tests.processes.operations.nodes import IDS, Nodes, require, three_nodes, wait_until
 
 PARTITIONS = range(3)
 # As in bench/data, a JVM is warm once its compiler takes less than this share of its other CPU time.

@@ -3,7 +3,7 @@
 // Bounds the memory of one request or response, in every protocol. A message's size says little about that memory: an
 // item of one byte becomes a struct, a task and a result with an error text. So a decoder weighs a request before it
 // allocates (wire/codec.h, transport/proto_weight.h), and a handler weighs a response that can outgrow the state that
-// it describes. tests/bounds checks the weights against a real node.
+// it describes. tests/processes/bounds checks the weights against a real node.
 //
 // Not thread-safe.
 #ifndef QUORATE_BASE_REQUEST_BOUNDS_H_

@@ -1,6 +1,7 @@
 # broker_core: what a broker does whichever topics it hosts: it registers, sends heartbeats, and proposes ISRs.
 quorate_room(broker_core
-  SOURCES lifecycle/lifecycle.cc replication/isr_keeper.cc replication/isr_proposals.cc serve/producer_id_pool.cc
+  SOURCES ../cluster/registration/lifecycle.cc ../cluster/replication/isr_keeper.cc
+          ../cluster/replication/isr_proposals.cc ../cluster/registration/producer_id_pool.cc
   DEPENDS quorate::config quorate::metadata quorate::partition)
 quorate_optimize_lightly(quorate_broker_core)
 if(NOT QUORATE_NODE)
@@ -9,17 +10,17 @@ endif()
 
 # broker: the replicas of Kafka's topics, and their coordinators.
 quorate_room(broker
-  SOURCES affected_partitions.cc batch_walk.cc node_replicas.cc partition_table.cc
-          broker_metrics.cc producer_snapshots.cc coordinator/coordinator_shard.cc coordinator/coordinator_shards.cc
-          coordinator/coordinator_loader.cc producer_budget.cc remote_requests.cc
-          coordinator/node_transactions.cc coordinator/transaction_verifier.cc
-          lifecycle/log_doubts.cc lifecycle/metadata_lease.cc lifecycle/strays.cc
-          replication/fetch_session_client.cc replication/fetchers.cc
-          replication/fetched_batches.cc
-          replication/wakeups.cc serve/fetch_partition.cc serve/fetch_session.cc
-          serve/leader_hints.cc serve/offset_handlers.cc serve/produce_handler.cc
-          aborted_transactions.cc lost_markers.cc marker_search.cc replication/log_comparison.cc replication/peer_polls.cc
-          share/node_shares.cc share/share_delivery.cc share/share_offsets.cc share/share_state_client.cc
-  SEEDED_SOURCES housekeeping.cc partition.cc coordinator/marker_writer.cc share/share_partition.cc
+  SOURCES replicas/affected_partitions.cc replicas/batch_walk.cc replicas/node_replicas.cc replicas/partition_table.cc
+          replicas/broker_metrics.cc replicas/producer_snapshots.cc coordinator/coordinator_shard.cc
+          coordinator/coordinator_shards.cc coordinator/coordinator_loader.cc replicas/producer_budget.cc
+          replicas/remote_requests.cc coordinator/node_transactions.cc coordinator/transaction_verifier.cc
+          replicas/log_doubts.cc replicas/metadata_lease.cc replicas/strays.cc replication/fetch_session_client.cc
+          replication/fetchers.cc replication/fetched_batches.cc replication/wakeups.cc serve/fetch_partition.cc
+          serve/fetch_session.cc serve/leader_hints.cc serve/offset_handlers.cc serve/produce_handler.cc
+          replicas/aborted_transactions.cc replicas/lost_markers.cc replicas/marker_search.cc
+          replication/log_comparison.cc replication/peer_polls.cc share_delivery/node_shares.cc
+          share_delivery/share_delivery.cc share_delivery/share_offsets.cc share_delivery/share_state_client.cc
+  SEEDED_SOURCES replicas/housekeeping.cc replicas/partition.cc coordinator/marker_writer.cc
+          share_delivery/share_partition.cc
   DEPENDS quorate::groups quorate::metadata quorate::journal quorate::partition quorate::shares quorate::transactions
           quorate::broker_core quorate::wire)

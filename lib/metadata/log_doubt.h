@@ -1,7 +1,7 @@
 // File: metadata/log_doubt.h
 //
 // How far a restarted broker trusts its logs. The broker registers its worst doubt, and reports each log's own doubt
-// (broker/lifecycle/log_doubts.h). The controller decides what follows (controller/unclean_recovery.h).
+// (broker/replicas/log_doubts.h). The controller decides what follows (controller/unclean_recovery.h).
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_METADATA_LOG_DOUBT_H_

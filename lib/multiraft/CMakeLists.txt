@@ -1,10 +1,12 @@
 # multiraft: many Raft groups on shared threads, connections and one log.
 quorate_room(multiraft
-  SOURCES block_map.cc bundle.cc call_order.cc group_index.cc group_log_repair.cc group_stores.cc host.cc
-          host_budget.cc host_disk.cc host_shares.cc log_shortener.cc turns.cc log_entries.cc receive_crew.cc shared_log.cc
-          peer_room.cc pulse.cc
-  SEEDED_SOURCES group_port.cc host_links.cc log_cleaner.cc send_queue.cc
-  COLD_SOURCES group_catalog.cc group_moves.cc group_snapshots.cc leader_balancer.cc log_salvage.cc quorum_host.cc
-          sparing_files.cc host_health.cc host_roll.cc refill.cc leader_search.cc
-          checkup.cc common_pause.cc congestion.cc queued_log_sink.cc sickness.cc
+  SOURCES log/block_map.cc links/bundle.cc log/call_order.cc log/group_index.cc log/group_log_repair.cc
+          log/group_stores.cc host.cc budgets/host_budget.cc budgets/host_disk.cc budgets/host_shares.cc
+          log/log_shortener.cc budgets/turns.cc log/log_entries.cc links/receive_crew.cc log/shared_log.cc
+          links/peer_room.cc links/pulse.cc
+  SEEDED_SOURCES groups/group_port.cc links/host_links.cc log/log_cleaner.cc links/send_queue.cc
+  COLD_SOURCES groups/group_catalog.cc groups/group_moves.cc groups/group_snapshots.cc groups/leader_balancer.cc
+          log/log_salvage.cc quorum_host.cc budgets/sparing_files.cc health/host_health.cc groups/host_roll.cc
+          health/refill.cc groups/leader_search.cc health/checkup.cc overload/common_pause.cc health/congestion.cc
+          queued_log_sink.cc health/sickness.cc
   DEPENDS quorate::member)

@@ -15,7 +15,7 @@
 #include "quorum/engine.h"
 #include "quorum/guarded.h"
 #include "raft/probes.h"
-#include "service/safe_start.h"
+#include "service/member/safe_start.h"
 #include "storage/directory_hold.h"
 #include "storage/layout.h"
 #include "storage/refusal.h"

@@ -23,10 +23,10 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/guarded.h"
-#include "service/certificate_watch.h"
-#include "service/member_security.h"
-#include "service/run_until_signalled.h"
-#include "service/safe_start.h"
+#include "service/member/certificate_watch.h"
+#include "service/member/member_security.h"
+#include "service/member/run_until_signalled.h"
+#include "service/member/safe_start.h"
 
 namespace quorate {
 namespace multiraft {

@@ -3,26 +3,30 @@
 # The library also holds the modules around node. As libraries of their own, they would form a cycle with it, and each
 # would instantiate the same templates again.
 quorate_room(cluster
-  SOURCES key_service.cc metadata_applier.cc publisher_hub.cc
-          ../shards/hosted_shard.cc ../shards/lease_renewer.cc ../shards/messenger.cc
-          ../shards/plane_threads.cc ../shards/shard_context.cc ../shards/shard_failures.cc
-  COLD_SOURCES broker_role.cc broker_settings.cc first_format.cc networks.cc node.cc
-          node_impl.cc node_ports.cc protocol_server.cc status_board.cc
-          cluster_member.cc declared_topics.cc member_adapters.cc member_plan.cc topic_router.cc worker_id_request.cc
-          ../auth/access_control.cc ../auth/node_tls.cc ../auth/scram_users.cc
-          ../auth/issuer_problems.cc ../auth/listed_users.cc
-          ../raft_topics/host_list.cc ../raft_topics/replica_desk.cc ../raft_topics/admin/desk_calls.cc
-          ../raft_topics/admin/partition_comparison.cc
-          ../raft_topics/admin/partition_recovery.cc ../raft_topics/admin/topic_backup.cc
-          instance_port.cc ../raft_topics/known.cc ../raft_topics/plane.cc ../raft_topics/reconciler.cc
-          ../raft_topics/replica.cc ../raft_topics/replica_table.cc ../raft_topics/controller_calls.cc
-          ../monitor/check_health.cc ../monitor/cluster_survey.cc ../monitor/monitor.cc
-          ../monitor/group_lag.cc ../monitor/node_health.cc ../monitor/node_problems.cc ../monitor/survey_target.cc
-          ../reports/broker_probes.cc ../reports/broker_watch.cc ../reports/disk_probe.cc
-          ../reports/log_reporter.cc advertised_names.cc
-  SEEDED_SOURCES ../raft_topics/decisions.cc ../shards/log_memory.cc ../shards/shard_table.cc ../shards/term_keeper.cc
-          ../raft_topics/recovery_marks.cc ../raft_topics/guards.cc ../shards/guards.cc
-          ../monitor/in_sync.cc ../raft_topics/plane_health.cc
+  SOURCES key_service.cc metadata_applier.cc publisher_hub.cc ../cluster/data_plane/hosted_shard.cc
+          ../cluster/data_plane/lease_renewer.cc ../cluster/data_plane/messenger.cc
+          ../cluster/data_plane/plane_threads.cc ../cluster/data_plane/shard_context.cc
+          ../cluster/data_plane/shard_failures.cc
+  COLD_SOURCES broker_role.cc broker_settings.cc first_format.cc networks.cc node.cc node_impl.cc node_ports.cc
+          protocol_server.cc status_board.cc cluster_member.cc declared_topics.cc member_adapters.cc member_plan.cc
+          topic_router.cc worker_id_request.cc ../cluster/auth/access_control.cc ../cluster/auth/node_tls.cc
+          ../cluster/auth/scram_users.cc ../cluster/auth/issuer_problems.cc ../cluster/auth/listed_users.cc
+          ../cluster/sharded_state/host_list.cc ../cluster/sharded_state/replica_desk.cc
+          ../cluster/sharded_state/admin/desk_calls.cc ../cluster/sharded_state/admin/partition_comparison.cc
+          ../cluster/sharded_state/admin/partition_recovery.cc ../cluster/sharded_state/admin/topic_backup.cc
+          instance_port.cc ../cluster/sharded_state/known.cc ../cluster/sharded_state/plane.cc
+          ../cluster/sharded_state/reconciler.cc ../cluster/sharded_state/replica.cc
+          ../cluster/sharded_state/replica_table.cc ../cluster/sharded_state/controller_calls.cc
+          ../cluster/health/monitor/check_health.cc ../cluster/health/monitor/cluster_survey.cc
+          ../cluster/health/monitor/monitor.cc ../cluster/health/monitor/group_lag.cc
+          ../cluster/health/monitor/node_health.cc ../cluster/health/monitor/node_problems.cc
+          ../cluster/health/monitor/survey_target.cc ../cluster/reports/broker_probes.cc
+          ../cluster/reports/broker_watch.cc ../cluster/reports/disk_probe.cc ../cluster/reports/log_reporter.cc
+          advertised_names.cc
+  SEEDED_SOURCES ../cluster/sharded_state/decisions.cc ../cluster/data_plane/log_memory.cc
+          ../cluster/data_plane/shard_table.cc ../cluster/data_plane/term_keeper.cc
+          ../cluster/sharded_state/recovery_marks.cc ../cluster/sharded_state/guards.cc ../cluster/data_plane/guards.cc
+          ../cluster/health/monitor/in_sync.cc ../cluster/sharded_state/plane_health.cc
   DEPENDS quorate::http quorate::kafka_core quorate::member quorate::multiraft quorate::status)
 if(NOT QUORATE_NODE)
   return()
@@ -31,16 +35,17 @@ endif()
 # node: plugs the Kafka broker, OAuth and gRPC into that node.
 quorate_room(node
   SOURCES record_access.cc
-  COLD_SOURCES kafka_node.cc kafka_plane.cc log_dirs.cc record_settings.cc ../auth/node_tokens.cc
-          former_log_dirs.cc lost_metadata.cc lost_replicas.cc ../reports/disk_report.cc ../reports/journal_logs.cc
-          ../transfer/import_checks.cc ../transfer/partition_export.cc ../transfer/partition_import.cc
-          ../transfer/replica_importer.cc ../transfer/stopped_node.cc ../transfer/stored_metadata.cc
+  COLD_SOURCES kafka_node.cc kafka_plane.cc log_dirs.cc record_settings.cc ../broker/oauth/node_tokens.cc
+          former_log_dirs.cc lost_metadata.cc lost_replicas.cc ../broker/reports/disk_report.cc
+          ../broker/reports/journal_logs.cc transfer/import_checks.cc transfer/partition_export.cc
+          transfer/partition_import.cc transfer/replica_importer.cc transfer/stopped_node.cc
+          transfer/stored_metadata.cc
   DEPENDS quorate::broker quorate::client quorate::cluster quorate::grpc quorate::kafka quorate::oauth)
 
 # test_cluster: a library of its own, so that the linker leaves it out of programs that don't use TestCluster.
 quorate_room(test_cluster
-  SOURCES ../test_cluster/cluster_faults.cc ../test_cluster/leader_mover.cc ../test_cluster/test_cluster.cc
-          ../test_cluster/test_properties.cc ../test_cluster/test_security.cc
+  SOURCES test_cluster/cluster_faults.cc test_cluster/leader_mover.cc test_cluster/test_cluster.cc
+          test_cluster/test_properties.cc test_cluster/test_security.cc
   DEPENDS quorate::node)
 quorate_optimize_lightly(quorate_test_cluster)
 # Applications get TestCluster by linking quorate::node.

@@ -4,7 +4,7 @@
 #ifndef QUORATE_NODE_API_HOOK_H_
 #define QUORATE_NODE_API_HOOK_H_
 
-#include "kafka/api_table.h"
+#include "cluster/server/api_table.h"
 #include "quorate/types.h"
 
 namespace quorate::node {

@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "broker/lifecycle/lifecycle.h"
+#include "cluster/health/cluster_facts.h"
+#include "cluster/registration/lifecycle.h"
+#include "cluster/reports/log_reporter.h"
+#include "cluster/requests/service.h"
+#include "cluster/server/handlers/backend.h"
 #include "config/keys.h"
-#include "http/cluster_facts.h"
-#include "kafka/handlers/backend.h"
 #include "quorate/node.h"
-#include "reports/log_reporter.h"
-#include "requests/service.h"
 
 namespace quorate::node {
 
@@ -88,7 +88,7 @@ class BrokerLayer {
 
   // ---- Before the node exists
   virtual std::shared_ptr<NodeNetwork> DefaultNetwork(std::shared_ptr<LogSink> log_sink) = 0;
-  // As the functions of these names in auth/node_tokens.h, quorate/metadata_directory.h and node/log_dirs.h.
+  // As the functions of these names in broker/oauth/node_tokens.h, quorate/metadata_directory.h and node/log_dirs.h.
   virtual absl::Status StartTokens(NodeOptions* options, const NodeDependencies& dependencies) = 0;
   virtual absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files) = 0;
   virtual absl::Status CheckPartitionsHaveMetadata(const NodeOptions& options, FileSystem* files) = 0;

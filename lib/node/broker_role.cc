@@ -4,14 +4,14 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/health/monitor/member_parts.h"
+#include "cluster/sharded_state/plane.h"
 #include "config/property_defaults.h"
 #include "metadata/former_epoch.h"
 #include "metadata/hosting.h"
 #include "metadata/records.h"
 #include "metadata/shard_feature.h"
-#include "monitor/member_parts.h"
 #include "quorate/status.h"
-#include "raft_topics/plane.h"
 #include "storage/layout.h"
 #include "wire/errors.h"
 

@@ -1,9 +1,9 @@
 // File: node/broker_role.h
 //
-// The part of a node that makes it a broker. broker::Lifecycle (broker/lifecycle/lifecycle.h) registers the broker and
-// sends heartbeats. A RecordPlane hosts Kafka's partitions, and a ShardTable an application's. BrokerRole connects the
-// three, and passes metadata updates and controller changes to each. It also shuts the broker down when the disk has
-// failed.
+// The part of a node that makes it a broker. broker::Lifecycle (cluster/registration/lifecycle.h) registers the broker
+// and sends heartbeats. A RecordPlane hosts Kafka's partitions, and a ShardTable an application's. BrokerRole connects
+// the three, and passes metadata updates and controller changes to each. It also shuts the broker down when the disk
+// has failed.
 //
 // Call OnMetadata and OnControllerChanged on the Raft engine's strand (its serial executor). Call LeaveBecause on
 // Parts::executor. Any thread may call the other methods.
@@ -18,15 +18,15 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "broker/lifecycle/lifecycle.h"
-#include "broker/replication/isr_keeper.h"
+#include "cluster/data_plane/shard_table.h"
+#include "cluster/registration/lifecycle.h"
+#include "cluster/replication/isr_keeper.h"
+#include "cluster/reports/broker_probes.h"
 #include "node/instance_port.h"
 #include "node/metadata_applier.h"
 #include "node/protocol_server.h"
 #include "node/status_board.h"
 #include "quorate/node.h"
-#include "reports/broker_probes.h"
-#include "shards/shard_table.h"
 
 namespace quorate::node {
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 
 #include "base/memory_budget.h"
+#include "cluster/reports/broker_probes.h"
 #include "config/option_fields.h"
-#include "reports/broker_probes.h"
 
 namespace quorate::node {
 

@@ -4,7 +4,7 @@
 #ifndef QUORATE_NODE_BROKER_SETTINGS_H_
 #define QUORATE_NODE_BROKER_SETTINGS_H_
 
-#include "broker/replicas_options.h"
+#include "cluster/replication/replicas_options.h"
 #include "config/keys.h"
 #include "controller/config.h"
 #include "quorate/node_options.h"

@@ -16,11 +16,13 @@
 #include "base/text.h"
 #include "base/threads.h"
 #include "base/voter_check.h"
+#include "cluster/data_plane/shard_table.h"
+#include "cluster/health/monitor/member_parts.h"
+#include "cluster/health/monitor/node_health.h"
+#include "cluster/sharded_state/plane_health.h"
 #include "config/listener_security.h"
 #include "metadata/default_replicas.h"
 #include "metadata/hosting.h"
-#include "monitor/member_parts.h"
-#include "monitor/node_health.h"
 #include "multiraft/queued_log_sink.h"
 #include "net/local_address.h"
 #include "node/declared_topics.h"
@@ -31,9 +33,7 @@
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "raft_topics/plane_health.h"
-#include "service/run_until_signalled.h"
-#include "shards/shard_table.h"
+#include "service/member/run_until_signalled.h"
 
 namespace quorate {
 namespace node {

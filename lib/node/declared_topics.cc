@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "base/problem_kinds.h"
 #include "base/utf8.h"
+#include "cluster/sharded_state/plane.h"
 #include "config/keys.h"
 #include "controller/topics.h"
 #include "metadata/hosting.h"
@@ -15,7 +16,6 @@
 #include "metadata/version_gate.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
-#include "raft_topics/plane.h"
 
 namespace quorate::node {
 namespace {

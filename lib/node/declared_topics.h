@@ -17,7 +17,7 @@
 
 #include "absl/status/status.h"
 #include "base/mutex.h"
-#include "monitor/member_parts.h"
+#include "cluster/health/monitor/member_parts.h"
 #include "quorate/cluster_member.h"
 
 namespace quorate::node {

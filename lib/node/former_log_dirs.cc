@@ -11,7 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "base/paths.h"
 #include "base/utf8.h"
-#include "journal/file_names.h"
+#include "broker/journal/file_names.h"
 #include "node/lost_replicas.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "journal/journal.h"
+#include "broker/journal/journal.h"
 #include "node/log_dirs.h"
 
 namespace quorate::node {

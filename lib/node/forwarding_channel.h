@@ -8,8 +8,8 @@
 
 #include <utility>
 
-#include "broker/lifecycle/controller_channel.h"
-#include "requests/service.h"
+#include "cluster/registration/controller_channel.h"
+#include "cluster/requests/service.h"
 
 namespace quorate::node {
 

@@ -2,13 +2,13 @@
 
 #include <utility>
 
-#include "auth/access_control.h"
+#include "cluster/auth/access_control.h"
+#include "cluster/sharded_state/plane.h"
+#include "cluster/sharded_state/recovery_marks.h"
 #include "config/listener_security.h"
 #include "node/advertised_names.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
-#include "raft_topics/plane.h"
-#include "raft_topics/recovery_marks.h"
 
 namespace quorate::node {
 namespace {

@@ -10,9 +10,9 @@
 #include <memory>
 #include <string>
 
-#include "monitor/member_parts.h"
+#include "cluster/health/monitor/member_parts.h"
+#include "cluster/requests/requests.h"
 #include "node/node_ports.h"
-#include "requests/requests.h"
 
 namespace quorate::node {
 

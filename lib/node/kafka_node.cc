@@ -5,19 +5,19 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "auth/node_tokens.h"
 #include "broker/coordinator/coordinators.h"
+#include "broker/oauth/node_tokens.h"
+#include "cluster/health/monitor/cluster_survey.h"
+#include "cluster/requests/admin_types.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "metadata/hosting.h"
-#include "monitor/cluster_survey.h"
 #include "node/kafka_plane.h"
 #include "node/networks.h"
 #include "node/open_node.h"
 #include "quorate/cluster_member.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
-#include "requests/admin_types.h"
 
 namespace quorate {
 

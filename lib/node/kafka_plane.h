@@ -11,16 +11,16 @@
 #include <utility>
 #include <vector>
 
-#include "broker/broker_metrics.h"
-#include "broker/lifecycle/log_doubts.h"
-#include "broker/replicas.h"
+#include "broker/replicas/broker_metrics.h"
+#include "broker/replicas/log_doubts.h"
+#include "broker/replicas/replicas.h"
+#include "broker/reports/disk_report.h"
 #include "node/broker_layer.h"
 #include "node/log_dirs.h"
 #include "node/lost_metadata.h"
 #include "node/lost_replicas.h"
 #include "node/protocol_server.h"
 #include "node/record_access.h"
-#include "reports/disk_report.h"
 
 namespace quorate::node {
 

@@ -5,16 +5,16 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "auth/access_control.h"
 #include "base/final_error.h"
 #include "base/utf8.h"
+#include "cluster/auth/access_control.h"
 #include "metadata/hosting.h"
 #include "quorate/blocking.h"
 #include "quorate/kafka_errors.h"
-#include "quorum/known_leader.h"
-#include "quorum/refusals.h"
+#include "quorum/calls/known_leader.h"
+#include "quorum/calls/refusals.h"
+#include "service/member/queries.h"
 #include "service/proposal_codec.h"
-#include "service/queries.h"
 
 namespace quorate::node {
 namespace {

@@ -15,12 +15,12 @@
 
 #include "absl/functional/function_ref.h"
 #include "base/mutex.h"
-#include "monitor/member_parts.h"
+#include "cluster/health/monitor/member_parts.h"
+#include "cluster/sharded_state/host_list.h"
+#include "cluster/sharded_state/plane.h"
 #include "quorate/cluster_member.h"
-#include "raft_topics/host_list.h"
-#include "raft_topics/plane.h"
+#include "service/by_key/key_router.h"
 #include "service/gate.h"
-#include "service/key_router.h"
 
 namespace quorate::node {
 

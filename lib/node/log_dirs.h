@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "journal/journal.h"
+#include "broker/journal/journal.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
-#include "journal/file_names.h"
+#include "broker/journal/file_names.h"
 #include "storage/layout.h"
 
 namespace quorate::node {

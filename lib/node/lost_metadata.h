@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "journal/journal.h"
+#include "broker/journal/journal.h"
 #include "quorate/file_system.h"
 #include "quorate/health.h"
 #include "quorate/metadata.h"

@@ -21,7 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "base/mutex.h"
-#include "journal/journal.h"
+#include "broker/journal/journal.h"
 #include "quorate/file_system.h"
 #include "quorate/health.h"
 #include "quorate/metadata.h"

@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "monitor/member_parts.h"
+#include "cluster/health/monitor/member_parts.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorum/guarded.h"
-#include "service/own_log_store.h"
+#include "service/member/own_log_store.h"
 
 namespace quorate::node {
 namespace {

@@ -15,7 +15,8 @@
 
 namespace quorate::node {
 
-// The two steps of service/own_log_store.h: one before the directory is formatted, and one after it has been opened.
+// The two steps of service/member/own_log_store.h: one before the directory is formatted, and one after it has been
+// opened.
 absl::Status AnnounceMemberLog(const NodeOptions& options, const NodeDependencies& dependencies);
 absl::Status AdoptMemberLog(const NodeOptions& options, NodeDependencies* dependencies);
 

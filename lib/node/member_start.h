@@ -19,7 +19,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "monitor/member_parts.h"
+#include "cluster/health/monitor/member_parts.h"
 #include "quorate/cluster_member.h"
 #include "quorate/node.h"
 

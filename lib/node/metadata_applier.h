@@ -29,13 +29,13 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "cluster/requests/decided_images.h"
+#include "cluster/requests/doubted_changes.h"
 #include "metadata/image_builder.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 #include "quorum/engine.h"
-#include "requests/decided_images.h"
-#include "requests/doubted_changes.h"
 
 namespace quorate::node {
 

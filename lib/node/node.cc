@@ -23,7 +23,7 @@
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/directory_role.h"
+#include "quorum/disk/directory_role.h"
 #include "quorum/engine.h"
 #include "storage/directory_marks.h"
 #include "storage/layout.h"

@@ -18,12 +18,14 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "auth/access_control.h"
-#include "auth/node_tls.h"
-#include "auth/scram_users.h"
 #include "base/final_error.h"
-#include "broker/lifecycle/controller_channel.h"
-#include "monitor/monitor.h"
+#include "cluster/auth/access_control.h"
+#include "cluster/auth/node_tls.h"
+#include "cluster/auth/scram_users.h"
+#include "cluster/health/monitor/monitor.h"
+#include "cluster/registration/controller_channel.h"
+#include "cluster/requests/active_controller.h"
+#include "cluster/requests/service.h"
 #include "node/broker_layer.h"
 #include "node/broker_role.h"
 #include "node/metadata_applier.h"
@@ -33,8 +35,6 @@
 #include "node/status_board.h"
 #include "quorate/node.h"
 #include "quorum/engine.h"
-#include "requests/active_controller.h"
-#include "requests/service.h"
 
 namespace quorate::raft_topics {
 class ReplicaDesk;

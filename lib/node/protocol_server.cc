@@ -9,7 +9,8 @@
 #include "base/memory_budget.h"
 #include "base/metrics_builder.h"
 #include "base/response_budget.h"
-#include "broker/replicas_options.h"
+#include "cluster/replication/replicas_options.h"
+#include "cluster/reports/disk_probe.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "config/security_keys.h"
@@ -17,7 +18,6 @@
 #include "node/api_hook.h"
 #include "quorate/cluster_name.h"
 #include "quorate/storage_adapters.h"
-#include "reports/disk_probe.h"
 
 namespace quorate::node {
 namespace {

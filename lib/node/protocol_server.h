@@ -23,19 +23,19 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "auth/access_control.h"
-#include "broker/lifecycle/peer_contact.h"
-#include "broker/serve/producer_id_pool.h"
+#include "cluster/auth/access_control.h"
+#include "cluster/registration/peer_contact.h"
+#include "cluster/registration/producer_id_pool.h"
+#include "cluster/reports/broker_watch.h"
+#include "cluster/requests/requests.h"
+#include "cluster/server/handlers/backend.h"
+#include "cluster/server/replica_client.h"
+#include "cluster/server/rpc_replica_channel.h"
+#include "cluster/server/server.h"
 #include "config/keys.h"
-#include "kafka/handlers/backend.h"
-#include "kafka/replica_client.h"
-#include "kafka/rpc_replica_channel.h"
-#include "kafka/server.h"
 #include "net/io_threads.h"
 #include "node/broker_layer.h"
 #include "quorate/node.h"
-#include "reports/broker_watch.h"
-#include "requests/requests.h"
 
 namespace quorate::node {
 

@@ -7,14 +7,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
+#include "broker/batches/record_batch.h"
 #include "broker/coordinator/coordinators.h"
-#include "client/errors.h"
+#include "cluster/client/errors.h"
 #include "metadata/version_gate.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "wire/coordinator_key.h"
-#include "wire/record_batch.h"
 
 namespace quorate::node {
 namespace {

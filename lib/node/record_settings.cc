@@ -10,12 +10,12 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
-#include "broker/producer_budget.h"
+#include "broker/replicas/producer_budget.h"
+#include "cluster/partition/producers.h"
 #include "config/option_fields.h"
 #include "config/topic_settings.h"
 #include "controller/configs.h"
 #include "metadata/version_gate.h"
-#include "partition/producers.h"
 
 namespace quorate::node {
 namespace {

@@ -6,10 +6,10 @@
 #ifndef QUORATE_NODE_RECORD_SETTINGS_H_
 #define QUORATE_NODE_RECORD_SETTINGS_H_
 
+#include "broker/groups/coordinator.h"
+#include "broker/journal/journal.h"
+#include "cluster/partition/settings.h"
 #include "config/keys.h"
-#include "groups/coordinator.h"
-#include "journal/journal.h"
-#include "partition/settings.h"
 #include "quorate/broker_options.h"
 #include "quorate/metadata.h"
 

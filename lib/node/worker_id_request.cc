@@ -10,17 +10,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "auth/node_tls.h"
 #include "base/mutex.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cluster/auth/node_tls.h"
+#include "cluster/requests/broker_codec.h"
+#include "cluster/requests/methods.h"
 #include "node/member_start.h"
 #include "node/networks.h"
 #include "node/node_ports.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
-#include "requests/broker_codec.h"
-#include "requests/methods.h"
 
 namespace quorate::node {
 namespace {

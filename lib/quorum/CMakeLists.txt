@@ -1,15 +1,20 @@
 quorate_room(quorum
-  SOURCES calls.cc catch_up.cc observed_problems.cc commit_feed.cc engine.cc engine_context.cc health.cc host_node.cc
-          host_version.cc level_gate.cc log_driver.cc member_survey.cc peer_links.cc pending.cc pending_reads.cc
-          quorum_node.cc recover.cc snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc
-          session_table.cc watchers.cc local_call.cc early_calls.cc read_watch.cc soundness.cc group_validator.cc tenancy.cc
-          damaged_log.cc log_healer.cc repair_link.cc scrubber.cc snapshot_receiver.cc start_repair.cc
-          checkpoint_layout.cc checkpoint_store.cc incoming_checkpoint.cc directory_watch.cc disk_room.cc disk_watch.cc
-          admission.cc follower_wait.cc applier.cc shared_window.cc window.cc host_intake.cc host_turns.cc
-          any_member.cc comparisons.cc lag_notes.cc leader_calls.cc replica_comparison.cc side_link.cc voter_clocks.cc
-          voter_plan.cc wanted_voters.cc write_session.cc writes.cc refusals.cc state_versions.cc voter_programs.cc
-          checkpoint_offer.cc checkpoint_stream.cc database.cc database_note.cc inline_executor.cc note_budget.cc
-  COLD_SOURCES quorum_recovery.cc new_quorum.cc backup_files.cc backup_taker.cc prepared_restore.cc covered_damage.cc
-          directory_role.cc own_endpoints.cc
-          roll_call.cc
+  SOURCES calls/calls.cc apply/catch_up.cc health/observed_problems.cc apply/commit_feed.cc engine.cc engine_context.cc
+          health/health.cc host_node.cc versions/host_version.cc versions/level_gate.cc disk/log_driver.cc
+          membership/member_survey.cc peer_links.cc pending.cc calls/pending_reads.cc quorum_node.cc recover.cc
+          snapshots/snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc calls/session_table.cc
+          watchers.cc apply/local_call.cc calls/early_calls.cc apply/read_watch.cc comparison/soundness.cc
+          calls/group_validator.cc tenancy/tenancy.cc repair/damaged_log.cc repair/log_healer.cc repair/repair_link.cc
+          repair/scrubber.cc snapshots/snapshot_receiver.cc repair/start_repair.cc snapshots/checkpoint_layout.cc
+          snapshots/checkpoint_store.cc snapshots/incoming_checkpoint.cc disk/directory_watch.cc disk/disk_room.cc
+          disk/disk_watch.cc overload/admission.cc overload/follower_wait.cc apply/applier.cc overload/shared_window.cc
+          overload/window.cc tenancy/host_intake.cc tenancy/host_turns.cc calls/any_member.cc comparison/comparisons.cc
+          health/lag_notes.cc calls/leader_calls.cc comparison/replica_comparison.cc side_link.cc calls/voter_clocks.cc
+          membership/voter_plan.cc membership/wanted_voters.cc calls/write_session.cc calls/writes.cc calls/refusals.cc
+          versions/state_versions.cc versions/voter_programs.cc snapshots/checkpoint_offer.cc
+          snapshots/checkpoint_stream.cc state_on_disk/database.cc state_on_disk/database_note.cc
+          apply/inline_executor.cc state_on_disk/note_budget.cc
+  COLD_SOURCES recovery/quorum_recovery.cc recovery/new_quorum.cc recovery/backup_files.cc recovery/backup_taker.cc
+          recovery/prepared_restore.cc repair/covered_damage.cc disk/directory_role.cc membership/own_endpoints.cc
+          membership/roll_call.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/metrics_builder.h"
 #include "quorate/raft/observer.h"
-#include "quorum/database.h"
+#include "quorum/state_on_disk/database.h"
 
 namespace quorate::quorum {
 

@@ -27,16 +27,16 @@
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
-#include "quorum/database_note.h"
-#include "quorum/disk_room.h"
-#include "quorum/host_turns.h"
-#include "quorum/members.h"
+#include "quorum/disk/disk_room.h"
+#include "quorum/membership/members.h"
 #include "quorum/pending.h"
 #include "quorum/recover.h"
 #include "quorum/snapshot_file.h"
 #include "quorum/snapshot_worker.h"
+#include "quorum/state_on_disk/database_note.h"
 #include "quorum/strand.h"
-#include "quorum/tenancy.h"
+#include "quorum/tenancy/host_turns.h"
+#include "quorum/tenancy/tenancy.h"
 
 namespace quorate::quorum {
 

@@ -13,11 +13,11 @@
 #include "quorate/blocking.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/apply/local_call.h"
+#include "quorum/calls/session_table.h"
 #include "quorum/guarded.h"
-#include "quorum/local_call.h"
-#include "quorum/session_table.h"
 #include "quorum/snapshot_schedule.h"
-#include "quorum/voter_programs.h"
+#include "quorum/versions/voter_programs.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {

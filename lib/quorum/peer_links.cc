@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/inline_executor.h"
+#include "quorum/apply/inline_executor.h"
 #include "quorum/side_link.h"
 #include "raft/probes.h"
 

@@ -22,7 +22,7 @@
 #include "quorate/transport.h"
 #include "quorate/types.h"
 #include "quorum/engine_context.h"
-#include "quorum/host_intake.h"
+#include "quorum/tenancy/host_intake.h"
 
 namespace quorate::quorum {
 

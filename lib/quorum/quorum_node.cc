@@ -16,9 +16,9 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorum/calls/known_leader.h"
 #include "quorum/engine.h"
 #include "quorum/host_node.h"
-#include "quorum/known_leader.h"
 
 namespace quorate {
 namespace quorum {

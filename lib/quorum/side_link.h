@@ -15,7 +15,7 @@
 #include "base/little_endian.h"
 #include "quorum/engine_context.h"
 #include "quorum/peer_links.h"
-#include "quorum/repair_link.h"
+#include "quorum/repair/repair_link.h"
 
 namespace quorate::quorum {
 

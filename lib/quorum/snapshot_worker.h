@@ -32,10 +32,10 @@
 #include "quorate/raft/core.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
-#include "quorum/checkpoint_store.h"
-#include "quorum/host_resources.h"
 #include "quorum/snapshot_file.h"
-#include "quorum/snapshot_receiver.h"
+#include "quorum/snapshots/checkpoint_store.h"
+#include "quorum/snapshots/snapshot_receiver.h"
+#include "quorum/tenancy/host_resources.h"
 
 namespace quorate::quorum {
 

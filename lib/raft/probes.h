@@ -2,7 +2,7 @@
 //
 // The messages that travel as a ProbeRequest. Applications serialise quorate/messages.h by hand, so its variant can't
 // grow. This file translates, and the rest of the core uses the types below. A seventh message, the bundle between two
-// hosts, never reaches a core (multiraft/bundle.h).
+// hosts, never reaches a core (multiraft/links/bundle.h).
 //
 // A core answers all but a RepairProbe alike: with a ProbeResponse, which carries its standing.
 #ifndef QUORATE_RAFT_PROBES_H_
@@ -45,7 +45,7 @@ struct EpochNotice {
   Epoch epoch;  // the new one, so above 0
 };
 
-// A damaged member asks for a copy. The driver sends and answers it (quorum/repair_link.h).
+// A damaged member asks for a copy. The driver sends and answers it (quorum/repair/repair_link.h).
 struct RepairProbe {
   Bytes request;  // not empty
 };

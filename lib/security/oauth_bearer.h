@@ -3,8 +3,8 @@
 // Both sides of the SASL mechanism OAUTHBEARER (RFC 7628). The client sends a token. The server responds with nothing
 // if it accepts the token. Otherwise it sends an error text, which the client acknowledges with the byte 0x01.
 //
-// This file only carries tokens. lib/oauth implements the two interfaces that fetch and verify them. The interfaces
-// are thread-safe, and only Stop may block.
+// This file only carries tokens. lib/broker/oauth implements the two interfaces that fetch and verify them. The
+// interfaces are thread-safe, and only Stop may block.
 #ifndef QUORATE_SECURITY_OAUTH_BEARER_H_
 #define QUORATE_SECURITY_OAUTH_BEARER_H_
 

@@ -1,10 +1,10 @@
 # member: a quorum node with its directory and its port, and the clients without their connections.
-set(clients client_calls.cc key_codec.cc key_router.cc leader_poll.cc proposal_client.cc proposal_codec.cc
-            proposal_link.cc server_watch.cc topic_client.cc)
+set(clients client/client_calls.cc by_key/key_codec.cc by_key/key_router.cc client/leader_poll.cc proposal_client.cc proposal_codec.cc
+            proposal_link.cc client/server_watch.cc by_key/topic_client.cc)
 if(QUORATE_TCP)
   quorate_room(member
-    SOURCES certificate_watch.cc member_calls.cc member_security.cc own_log_store.cc own_methods.cc quorum_member.cc
-            run_until_signalled.cc safe_start.cc
+    SOURCES member/certificate_watch.cc member/member_calls.cc member/member_security.cc member/own_log_store.cc
+            member/own_methods.cc member/quorum_member.cc member/run_until_signalled.cc member/safe_start.cc
     SEEDED_SOURCES ${clients}
     DEPENDS quorate::tcp quorate::quorum)
 else()
@@ -16,6 +16,6 @@ endif()
 # service: proposals and reads from outside of the quorum's processes, over gRPC: the server's and the client's end.
 if(QUORATE_GRPC)
   quorate_room(service
-    SOURCES client_creation.cc grpc_member.cc proposal_service.cc service_core.cc service_session.cc
+    SOURCES client/client_creation.cc member/grpc_member.cc proposal_service.cc service_core.cc service_session.cc
     DEPENDS quorate::grpc quorate::member)
 endif()

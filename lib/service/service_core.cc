@@ -11,10 +11,10 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/known_leader.h"
+#include "quorum/calls/known_leader.h"
 #include "security/principal.h"
-#include "service/call_errors.h"
-#include "service/queries.h"
+#include "service/client/call_errors.h"
+#include "service/member/queries.h"
 #include "service/service_session.h"
 
 namespace quorate::service {

@@ -22,8 +22,8 @@
 
 #include "absl/status/statusor.h"
 #include "quorate/proposal_service.h"
+#include "service/client/leader_poll.h"
 #include "service/gate.h"
-#include "service/leader_poll.h"
 #include "service/proposal_link.h"
 #include "transport/byte_stream.h"
 

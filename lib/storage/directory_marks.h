@@ -20,7 +20,7 @@ namespace quorate::storage {
 inline constexpr absl::string_view kMemberRoleName = "role-member";
 inline constexpr absl::string_view kClusterRoleName = "role-cluster";
 inline constexpr absl::string_view kOwnLogName = "own-log";
-// The folder of an instance's Raft partitions, and their mark in it (raft_topics/recovery_marks.h).
+// The folder of an instance's Raft partitions, and their mark in it (cluster/sharded_state/recovery_marks.h).
 inline constexpr absl::string_view kRaftFolderName = "quorate-raft";
 inline constexpr absl::string_view kRecoveredName = "recovered";
 

@@ -1,9 +1,9 @@
 // File: storage/journal_mark.h
 //
 // A line in meta.properties records that a data directory has had a journal (the partitions' shared write-ahead log,
-// lib/journal). The broker checks for this line when it finds no journal. If the line is absent, the directory comes
-// from an earlier release, and the broker creates its first journal. If the line is present, the directory has lost its
-// journal, and the broker must not create an empty journal in its place (F-D15).
+// lib/broker/journal). The broker checks for this line when it finds no journal. If the line is absent, the directory
+// comes from an earlier release, and the broker creates its first journal. If the line is present, the directory has
+// lost its journal, and the broker must not create an empty journal in its place (F-D15).
 //
 // Calls must come from one thread at a time. Call HadJournal before opening the journal, and MarkJournal after creating
 // it.

@@ -10,10 +10,10 @@
 //   lost-tail                 where the log ended before it lost records   lost_tail.h
 //   accept-loss               an operator gives up damaged records         docs/internals/repair.md
 //   *.log.cut-at-<offset>     the segments as they were before damaged records were given up
-//   scram-users, tls-stores   what a start needs of the metadata, if any   auth/scram_users.h, auth/node_tls.h
-//   scram-listed              the configured users' credentials, if any    auth/listed_users.h
-//   log-dirs                  the data directories of the last start       node/former_log_dirs.h
-//   pending-restore/          a backup, until the first snapshot has it    quorum/prepared_restore.h
+//   scram-users, tls-stores   what a start needs of the metadata, if any   cluster/auth/scram_users.h,
+//   cluster/auth/node_tls.h scram-listed              the configured users' credentials, if any
+//   cluster/auth/listed_users.h log-dirs                  the data directories of the last start node/former_log_dirs.h
+//   pending-restore/          a backup, until the first snapshot has it    quorum/recovery/prepared_restore.h
 //   role-*, own-log           who has written the directory                directory_marks.h
 //   .lock                     held while the directory is in use
 //   *.tmp                     files under construction: worthless after a crash, removed at the next start

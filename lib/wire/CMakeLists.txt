@@ -26,6 +26,7 @@ endif()
 
 # wire: record batches and their compression.
 quorate_room(wire
-  SOURCES batch_builder.cc batch_check.cc compression.cc compression_workspace.cc record_batch.cc records.cc
+  SOURCES ../broker/batches/batch_builder.cc ../broker/batches/batch_check.cc ../broker/batches/compression.cc
+          ../broker/batches/compression_workspace.cc ../broker/batches/record_batch.cc ../broker/batches/records.cc
   DEPENDS quorate::wire_core
   PRIVATE_DEPENDS PkgConfig::LIBZ PkgConfig::LIBSNAPPY PkgConfig::LIBLZ4 PkgConfig::LIBZSTD)

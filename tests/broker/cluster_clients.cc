@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "wire/batch_builder.h"
+#include "broker/batches/batch_builder.h"
 #include "wire/messages/produce.h"
 
 namespace quorate::broker {

@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "broker/cluster_controller.h"
-#include "broker/replication/replica_channel.h"
+#include "cluster/replication/replica_channel.h"
 
 namespace quorate::broker {
 

@@ -11,10 +11,10 @@
 
 #include "absl/time/time.h"
 #include "base/xoshiro.h"
+#include "broker/journal/journal.h"
 #include "broker/kept_log.h"
-#include "broker/lifecycle/lifecycle.h"
-#include "broker/replicas.h"
-#include "journal/journal.h"
+#include "broker/replicas/replicas.h"
+#include "cluster/registration/lifecycle.h"
 #include "quorate/testing/manual_executor.h"
 #include "testing/sim_file_system.h"
 

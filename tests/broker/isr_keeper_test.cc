@@ -1,5 +1,5 @@
 // What the ISR keeper proposes, and what it makes of each answer of the controller.
-#include "broker/replication/isr_keeper.h"
+#include "cluster/replication/isr_keeper.h"
 
 #include <memory>
 #include <utility>

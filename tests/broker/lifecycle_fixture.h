@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/xoshiro.h"
-#include "broker/lifecycle/lifecycle.h"
+#include "cluster/registration/lifecycle.h"
 #include "quorate/status.h"
 #include "quorate/testing/manual_executor.h"
 #include "support/catch.h"

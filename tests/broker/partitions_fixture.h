@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/partition.h"
-#include "journal/fixtures.h"
+#include "broker/journal/fixtures.h"
+#include "broker/replicas/partition.h"
 
 namespace quorate::broker {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "broker/replicas.h"
+#include "broker/replicas/replicas.h"
 #include "broker/slow_executors.h"
 #include "support/catch.h"
 

@@ -3,7 +3,7 @@
 // real controller chooses leaders and ISRs, and the real Lifecycle registers the brokers. Producers retry until they
 // succeed.
 //
-// This fixture is for tests that script their faults. Tests with random faults use tests/cluster_simulator.
+// This fixture is for tests that script their faults. Tests with random faults use tests/simulator/cluster.
 #ifndef QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_H_
 #define QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_H_
 

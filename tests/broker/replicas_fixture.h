@@ -12,17 +12,17 @@
 #include <vector>
 
 #include "base/xoshiro.h"
-#include "broker/broker_context.h"
-#include "broker/replicas.h"
-#include "groups/coordinator.h"
-#include "journal/fixtures.h"
+#include "broker/batches/records.h"
+#include "broker/groups/coordinator.h"
+#include "broker/journal/fixtures.h"
+#include "broker/replicas/broker_context.h"
+#include "broker/replicas/replicas.h"
 #include "metadata/image_builder.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/log_offsets.h"
 #include "wire/messages/produce.h"
 #include "wire/messages/transactions.h"
-#include "wire/records.h"
 
 namespace quorate::broker {
 

@@ -5,7 +5,7 @@
 #include <deque>
 #include <utility>
 
-#include "broker/lifecycle/controller_channel.h"
+#include "cluster/registration/controller_channel.h"
 
 namespace quorate::broker {
 

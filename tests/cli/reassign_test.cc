@@ -1,5 +1,5 @@
-// Tests how the commands that move replicas handle their arguments and input files. tests/operations/grow.py runs these
-// commands against real nodes.
+// Tests how the commands that move replicas handle their arguments and input files. tests/processes/operations/grow.py
+// runs these commands against real nodes.
 #include "cli/admin/move_meter.h"
 #include "cli/admin/replica_moves.h"
 #include "cli/harness.h"

@@ -1,4 +1,5 @@
-// Tests the parts of `quorate server` that need no running node. tests/operations/start.py runs the command itself.
+// Tests the parts of `quorate server` that need no running node. tests/processes/operations/start.py runs the command
+// itself.
 #include <map>
 #include <memory>
 #include <string>

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cluster/cluster.h"
-#include "kafka/test_client.h"
+#include "cluster/server/test_client.h"
 #include "support/catch.h"
 #include "support/process.h"
 #include "support/wait.h"

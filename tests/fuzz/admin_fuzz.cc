@@ -2,10 +2,10 @@
 
 #include <set>
 
+#include "cluster/requests/admin_codec.h"
+#include "cluster/requests/request_table.h"
 #include "fuzz/fuzz.h"
 #include "quorate/limits.h"
-#include "requests/admin_codec.h"
-#include "requests/request_table.h"
 
 // All requests of the table, and closer the changes of the quorum and its description: requests come from whoever can
 // connect, answers from whatever answers at the address that was given.

@@ -1,9 +1,9 @@
 // Fuzzes the validation of a record batch. The input is the `records` field of one partition in a Produce request.
 #include <string>
 
+#include "broker/batches/batch_check.h"
+#include "broker/batches/record_batch.h"
 #include "fuzz/fuzz.h"
-#include "wire/batch_check.h"
-#include "wire/record_batch.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace quorate;

@@ -5,8 +5,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "broker/oauth/jwt.h"
 #include "fuzz/fuzz.h"
-#include "oauth/jwt.h"
 #include "security/oauth_bearer.h"
 
 namespace quorate {

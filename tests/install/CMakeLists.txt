@@ -105,7 +105,7 @@ if(QUORATE_SANITIZE OR CMAKE_CROSSCOMPILING OR NOT TARGET quorate)
   return()
 endif()
 set(environment CXX=${CMAKE_CXX_COMPILER} NM=${CMAKE_NM} CMAKE=${CMAKE_COMMAND} QUORATE_PREFIX=${prefix}
-  PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/operations)
+  PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/processes/operations)
 foreach(name neighbours no_quick_objects package parent_flags parents standards switches symbols)
   add_test(NAME install_${name} COMMAND Python3::Interpreter -B ${here}/${name}.py)
   set_tests_properties(install_${name} PROPERTIES ENVIRONMENT "${environment}")

@@ -23,7 +23,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "operations"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "processes/operations"))
 from nodes import TIMEOUT_S, Nodes, require
 
 PACKAGING = Path(__file__).resolve().parents[2] / "cmake/packaging"

@@ -17,7 +17,7 @@ from collections import defaultdict
 from contextlib import suppress
 from pathlib import Path
 
-sys.path.extend(str(Path(__file__).resolve().parents[1] / folder) for folder in ("docs", "operations"))
+sys.path.extend(str(Path(__file__).resolve().parents[1] / folder) for folder in ("docs", "processes/operations"))
 from nodes import PORTS, require
 from pages import FENCED, MANUAL, read
 

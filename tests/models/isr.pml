@@ -1,5 +1,5 @@
 // One partition with three replicas that lose data: its ISR, its eligible leader replicas (ELR), and truncation.
-// The code is lib/partition/leading.cc, lib/controller/{partition_change,unclean_recovery}.cc and lib/shards/log_memory.cc.
+// The code is lib/cluster/partition/leading.cc, lib/controller/{partition_change,unclean_recovery}.cc and lib/cluster/data_plane/log_memory.cc.
 //
 // The replicas are an application's, which can prove the least: a log can shrink or vanish while its node runs, and
 // every restart puts it in doubt. A broker's journal has the same leader and controller. Its proofs of an intact log,
@@ -35,29 +35,29 @@
 // large: RECORDS=1 EPOCHS=4 LOSSES=1 RESTARTS=1
 // large: RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1 LATE=1
 // breaks incomplete_leader: NO_PROMISE_CHECK RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=0
-//   test: tests/shards/lost_logs_test.cc: A follower that has lost records doesn't lead, until it has them again
+//   test: tests/cluster/data_plane/lost_logs_test.cc: A follower that has lost records doesn't lead, until it has them again
 // breaks incomplete_leader: NO_LASTING_PROMISE RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=0
-//   test: tests/shards/log_memory_test.cc: A lower acknowledgement takes no promise back
+//   test: tests/cluster/data_plane/log_memory_test.cc: A lower acknowledgement takes no promise back
 // breaks incomplete_leader: NO_BLANK_CHECK RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
-//   test: tests/shards/lost_logs_test.cc: Eligible replicas that restart without their logs lose their places
+//   test: tests/cluster/data_plane/lost_logs_test.cc: Eligible replicas that restart without their logs lose their places
 // breaks lost_record: NO_CONFIRMED_REMOVAL RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=0
-//   test: tests/shards/lost_logs_test.cc: A reassignment removes no copy while a replica that stays has lost its log
+//   test: tests/cluster/data_plane/lost_logs_test.cc: A reassignment removes no copy while a replica that stays has lost its log
 // breaks replaced_record: NO_COMPARISON RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
 //   test: tests/controller/log_recovery_test.cc: an eligible replica with a torn write leads only after a comparison
 // breaks replaced_record: NO_DIVERGENCE_CHECK RECORDS=2 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
-//   test: tests/shards/lost_logs_test.cc: A deposed leader's records don't replace older ones that its successor has committed
+//   test: tests/cluster/data_plane/lost_logs_test.cc: A deposed leader's records don't replace older ones that its successor has committed
 // breaks replaced_record: NO_LENGTH_CHECK RECORDS=2 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
-//   test: tests/shards/lost_logs_test.cc: A deposed leader's records don't replace older ones that its successor has committed
+//   test: tests/cluster/data_plane/lost_logs_test.cc: A deposed leader's records don't replace older ones that its successor has committed
 // breaks lost_record: NO_LAST_EPOCH RECORDS=2 EPOCHS=3 LOSSES=1 RESTARTS=0 MIN_ISR=1
 //   test: tests/controller/log_recovery_test.cc: if all brokers may have lost data, the most complete log wins once all brokers have reported
 // breaks replaced_record: NO_STANDING_WATERMARK RECORDS=1 EPOCHS=2 LOSSES=0 RESTARTS=0
-//   test: tests/partition/isr_rules_test.cc: nothing commits while a replica outside the ISR is eligible
+//   test: tests/cluster/partition/isr_rules_test.cc: nothing commits while a replica outside the ISR is eligible
 // breaks incomplete_leader: NO_PROPOSED_MEMBERS RECORDS=1 EPOCHS=1 LOSSES=0 RESTARTS=0
-//   test: tests/partition/isr_rules_test.cc: a commit waits for a follower whose admission is undecided
+//   test: tests/cluster/partition/isr_rules_test.cc: a commit waits for a follower whose admission is undecided
 // breaks incomplete_leader: NO_EPOCH_START RECORDS=1 EPOCHS=2 LOSSES=0 RESTARTS=0
-//   test: tests/partition/isr_rules_test.cc: a follower joins a new leader's ISR only with all records of earlier epochs
+//   test: tests/cluster/partition/isr_rules_test.cc: a follower joins a new leader's ISR only with all records of earlier epochs
 // breaks incomplete_leader: NO_EPOCH_TRUNCATION RECORDS=2 EPOCHS=2 LOSSES=0 RESTARTS=0
-//   test: tests/partition/isr_rules_test.cc: a deposed leader's record doesn't count for another one at its offset
+//   test: tests/cluster/partition/isr_rules_test.cc: a deposed leader's record doesn't count for another one at its offset
 // breaks incomplete_leader: NO_BROKER_EPOCH RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=1
 //   test: tests/controller/log_recovery_test.cc: a follower isn't admitted for what it acknowledged before its restart
 // breaks incomplete_leader: NO_THIRD_LOG RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2

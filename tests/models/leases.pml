@@ -1,5 +1,5 @@
 // The owners of one topic's keys: leases, drains, committed releases, growth and re-creation.
-// Code: lib/metadata/terms_section.cc, lib/controller/terms.cc, lib/shards/term_keeper.cc and hosted_shard.cc.
+// Code: lib/metadata/terms_section.cc, lib/controller/terms.cc, lib/cluster/data_plane/term_keeper.cc and hosted_shard.cc.
 //
 // Checks that no key has two owners, counting what HoldsLease has promised, and that a key's tokens rise.
 //
@@ -16,31 +16,31 @@
 //
 // The tests of NO_MARGIN and NO_SENDING_TIME have neither drift nor late replies. The cluster simulator's --workers has both.
 // breaks two_owners: NO_MARGIN TERMS=2 PARTITIONS=1 LAYOUTS=1 RENEWALS=0 LEASE=2
-//   test: tests/shards/ownership_test.cc: A node that is cut off loses its partitions before others acquire them
+//   test: tests/cluster/data_plane/ownership_test.cc: A node that is cut off loses its partitions before others acquire them
 // breaks two_owners: NO_LAST_BARRIER TERMS=2 PARTITIONS=1 LAYOUTS=1 RENEWALS=0 LEASE=2
-//   test: tests/shards/failure_test.cc: A drain outlasts the lease, and its missed deadline is a failover
+//   test: tests/cluster/data_plane/failure_test.cc: A drain outlasts the lease, and its missed deadline is a failover
 // breaks two_owners: NO_SENDING_TIME TERMS=2 PARTITIONS=1 LAYOUTS=1 RENEWALS=1 LEASE=2
-//   test: tests/shards/ownership_test.cc: A node that is cut off loses its partitions before others acquire them
+//   test: tests/cluster/data_plane/ownership_test.cc: A node that is cut off loses its partitions before others acquire them
 // breaks two_owners: NO_LISTED_CHECK TERMS=2 PARTITIONS=1 LAYOUTS=1 RENEWALS=1 LEASE=2
 //   test: tests/controller/terms_test.cc: The log decides between a term's renewal and its expiry
 // breaks two_owners: NO_SAME_RENEWALS TERMS=2 PARTITIONS=1 LAYOUTS=1 RENEWALS=1 LEASE=2
 //   test: tests/controller/terms_test.cc: The log decides between a term's renewal and its expiry
 // breaks two_owners: NO_PROMISE TERMS=2 PARTITIONS=1 LAYOUTS=1 RENEWALS=0 LEASE=2
-//   test: tests/shards/failure_test.cc: A failed shard's successor waits for its promises, and not for its lease
+//   test: tests/cluster/data_plane/failure_test.cc: A failed shard's successor waits for its promises, and not for its lease
 // breaks two_owners: NO_SAME_PROCESS TERMS=2 PARTITIONS=1 LAYOUTS=1 RENEWALS=0 LEASE=2
 //   test: tests/controller/terms_test.cc: A fenced registration doesn't release what an earlier process may hold
 // breaks two_owners: NO_OWN_EPOCH TERMS=3 PARTITIONS=1 LAYOUTS=1 RENEWALS=0 LEASE=2
 //   test: tests/controller/terms_test.cc: Only its holder releases a term, and that covers no earlier one
 // breaks two_owners: NO_COVER TERMS=3 PARTITIONS=1 LAYOUTS=2 RENEWALS=0 LEASE=2
-//   test: tests/shards/hand_over_test.cc: After a growth or a re-creation, no shard begins beside an old lease, or with an old token
+//   test: tests/cluster/data_plane/hand_over_test.cc: After a growth or a re-creation, no shard begins beside an old lease, or with an old token
 // breaks two_owners: NO_COVER_OF_LISTED TERMS=4 PARTITIONS=1 LAYOUTS=2 RENEWALS=0 LEASE=1
 //   test: tests/controller/terms_test.cc: After a growth or a re-creation, all partitions wait for all old terms
 // breaks two_owners: NO_DELETED_TERMS TERMS=2 PARTITIONS=1 LAYOUTS=2 RENEWALS=0 LEASE=2
-//   test: tests/shards/hand_over_test.cc: After a growth or a re-creation, no shard begins beside an old lease, or with an old token
+//   test: tests/cluster/data_plane/hand_over_test.cc: After a growth or a re-creation, no shard begins beside an old lease, or with an old token
 // breaks token_falls: NO_HIGHEST_TOKEN TERMS=3 PARTITIONS=1 LAYOUTS=2 RENEWALS=0 LEASE=2
-//   test: tests/shards/hand_over_test.cc: After a growth or a re-creation, no shard begins beside an old lease, or with an old token
+//   test: tests/cluster/data_plane/hand_over_test.cc: After a growth or a re-creation, no shard begins beside an old lease, or with an old token
 // breaks token_falls: NO_TOKEN_FLOOR TERMS=2 PARTITIONS=1 LAYOUTS=2 RENEWALS=0 LEASE=2
-//   test: tests/shards/hand_over_test.cc: After a growth or a re-creation, no shard begins beside an old lease, or with an old token
+//   test: tests/cluster/data_plane/hand_over_test.cc: After a growth or a re-creation, no shard begins beside an old lease, or with an old token
 
 // A term in the metadata.
 #define CURRENT 1

@@ -1,6 +1,6 @@
 // Who may lead one partition of a topic of Raft groups, if a founder comes late, or if older copies of disks are among
 // the survivors of a recovery. raft_topics.pml has the rest of the partition's life.
-// Rules: M-204, M-205. Code: lib/raft/history.cc, lib/raft_topics/recovery_marks.cc.
+// Rules: M-204, M-205. Code: lib/raft/history.cc, lib/cluster/sharded_state/recovery_marks.cc.
 //
 // Checks that each leader has every committed record that a survivor has. That also holds if a founder's disk goes back
 // to before its first record, without a recovery. Any majority of founders can elect, unless an empty one has restarted
@@ -20,15 +20,15 @@
 // large: N=3 FOUNDERS=7 TARGET=6 RECORDS=4 WIPES=1 RECOVERIES=1
 //
 // breaks stuck: NO_LATE_FOUNDER N=3 FOUNDERS=7 TARGET=7 RECORDS=2 WIPES=0 RECOVERIES=0
-//   test: tests/shards/shard_recovery_test.cc: A founder that has missed the founding completes a majority (M-204)
+//   test: tests/cluster/sharded_state/shard_recovery_test.cc: A founder that has missed the founding completes a majority (M-204)
 // breaks lost_record: NO_BEGINNING N=3 FOUNDERS=7 TARGET=7 RECORDS=3 WIPES=1 RECOVERIES=0
-//   test: tests/shards/shard_recovery_test.cc: An older copy of a founder's disk completes no majority (M-204)
+//   test: tests/cluster/sharded_state/shard_recovery_test.cc: An older copy of a founder's disk completes no majority (M-204)
 // breaks stuck: NO_LEADING_OBSERVER N=3 FOUNDERS=1 TARGET=1 RECORDS=2 WIPES=0 RECOVERIES=1
-//   test: tests/shards/shard_recovery_test.cc: After a recovery, an observer with the best log passes it on (M-205)
+//   test: tests/cluster/sharded_state/shard_recovery_test.cc: After a recovery, an observer with the best log passes it on (M-205)
 // breaks lost_record: NO_RECOVERY_MARK N=3 FOUNDERS=7 TARGET=7 RECORDS=3 WIPES=0 RECOVERIES=1
-//   test: tests/cluster_simulator/mutants.cc: X-70
+//   test: tests/simulator/cluster/mutants.cc: X-70
 // breaks lost_record: NO_ALL_INSTANCES N=3 FOUNDERS=1 TARGET=3 RECORDS=3 WIPES=0 RECOVERIES=1
-//   test: tests/shards/shard_recovery_test.cc: An older copy waits for an instance that it doesn't know as a voter (M-205)
+//   test: tests/cluster/sharded_state/shard_recovery_test.cc: An older copy waits for an instance that it doesn't know as a voter (M-205)
 #include "sets.inc"
 
 // Each record takes the next bit, so the better log is the larger number.

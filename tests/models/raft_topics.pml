@@ -1,6 +1,6 @@
 // One partition of a topic of Raft groups is founded, moved and deleted, while disks are lost, nodes act on outdated
 // metadata, and the controllers are recovered from older metadata.
-// Rules: M-200 to M-202, M-212. Code: lib/raft_topics/decisions.cc, reconciler.cc, lib/metadata/raft_groups.cc.
+// Rules: M-200 to M-202, M-212. Code: lib/cluster/sharded_state/decisions.cc, reconciler.cc, lib/metadata/raft_groups.cc.
 //
 // Checks that the group is founded once, that no voter of a living topic is deleted, that a move gives up no needed
 // copy, and that no leader removes a node that the operator wants. Once nothing more can happen, a group with a majority
@@ -21,21 +21,21 @@
 // large: N=3 FOUNDERS=7 TARGET=4 MOVES=1 WIPES=1 DELETIONS=1 RECOVERIES=1
 //
 // breaks founded_twice: NO_DISK_ID N=4 FOUNDERS=7 TARGET=14 MOVES=0 WIPES=2 DELETIONS=0 RECOVERIES=0
-//   test: tests/cluster_simulator/mutants.cc: X-01
+//   test: tests/simulator/cluster/mutants.cc: X-01
 // breaks founded_twice: NO_MARK N=2 FOUNDERS=1 TARGET=2 MOVES=1 WIPES=0 DELETIONS=0 RECOVERIES=0
-//   test: tests/shards/raft_plane_test.cc: Only a named disk without a mark takes a founder's seat
+//   test: tests/cluster/sharded_state/raft_plane_test.cc: Only a named disk without a mark takes a founder's seat
 // breaks deleted_voter: NO_COMMITTED_REMOVAL N=4 FOUNDERS=7 TARGET=14 MOVES=1 WIPES=0 DELETIONS=0 RECOVERIES=0
-//   test: tests/cluster_simulator/mutants.cc: X-03
+//   test: tests/simulator/cluster/mutants.cc: X-03
 // breaks deleted_voter: NO_STRAYS N=2 FOUNDERS=1 TARGET=2 MOVES=0 WIPES=0 DELETIONS=0 RECOVERIES=1
-//   test: tests/cluster_simulator/mutants.cc: X-04
+//   test: tests/simulator/cluster/mutants.cc: X-04
 // breaks few_copies: NO_ADD_FIRST N=4 FOUNDERS=7 TARGET=14 MOVES=1 WIPES=0 DELETIONS=0 RECOVERIES=0
-//   test: tests/cluster_simulator/mutants.cc: X-05
+//   test: tests/simulator/cluster/mutants.cc: X-05
 // breaks undone: NO_BARRIER N=2 FOUNDERS=1 TARGET=2 MOVES=1 WIPES=0 DELETIONS=0 RECOVERIES=0
-//   test: tests/shards/raft_plane_test.cc: An observer that nobody wants is removed, but only after a barrier on the metadata
+//   test: tests/cluster/sharded_state/raft_plane_test.cc: An observer that nobody wants is removed, but only after a barrier on the metadata
 // breaks undone: NO_ADOPTION N=2 FOUNDERS=1 TARGET=2 MOVES=1 WIPES=0 DELETIONS=0 RECOVERIES=1
 //   test: tests/controller/raft_topics_test.cc: After a quorum recovery, a group's voters replace its assignment (M-212)
 // breaks stuck: NO_DISMISSAL N=2 FOUNDERS=1 TARGET=2 MOVES=2 WIPES=0 DELETIONS=0 RECOVERIES=0
-//   test: tests/shards/raft_plane_test.cc: An observer that nobody wants is removed, but only after a barrier on the metadata
+//   test: tests/cluster/sharded_state/raft_plane_test.cc: An observer that nobody wants is removed, but only after a barrier on the metadata
 #include "sets.inc"
 
 // The metadata are the assignment, which is empty without the topic, and these flags.

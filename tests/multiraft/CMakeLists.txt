@@ -4,8 +4,8 @@ quorate_test(multiraft SOURCES format_test.cc pace_test.cc shared_log_test.cc qu
 
 # The objects with hooks and seeded bugs come before the libraries, so the linker never uses their normal versions.
 quorate_simulated(quorate_multiraft_simulated PARTS_OF multiraft DEPENDS quorate::multiraft)
-add_executable(quorate-host-sim sim_checks.cc sim_faults.cc sim_load.cc sim_main.cc sim_sickness.cc sim_world.cc
-  budget_scenes.cc budget_world.cc
+add_executable(quorate-host-sim ../simulator/host/sim_checks.cc ../simulator/host/sim_faults.cc ../simulator/host/sim_load.cc ../simulator/host/sim_main.cc ../simulator/host/sim_sickness.cc ../simulator/host/sim_world.cc
+  ../simulator/host/budget_scenes.cc ../simulator/host/budget_world.cc
   ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc
   $<TARGET_OBJECTS:quorate_simulated> $<TARGET_OBJECTS:quorate_multiraft_simulated>)
 target_compile_definitions(quorate-host-sim PRIVATE QUORATE_SIMULATION)
@@ -39,17 +39,17 @@ add_test(NAME host_simulator_budgets COMMAND quorate-host-sim --budgets --first 
 set_tests_properties(host_simulator_budgets PROPERTIES LABELS simulator)
 quorate_timeout(host_simulator_budgets 600)
 
-add_executable(sick_host sick_host.cc)
+add_executable(sick_host ../processes/hosts/sick_host.cc)
 target_link_libraries(sick_host PRIVATE quorate::multiraft quorate_build_flags)
 quorate_optimize_lightly(sick_host)
-add_test(NAME sick_hosts COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sick_hosts.py $<TARGET_FILE:sick_host>
+add_test(NAME sick_hosts COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/../processes/hosts/sick_hosts.py $<TARGET_FILE:sick_host>
   --groups 30 --callers 2 --seconds 0.2 --patience 120 --ways hung_disk narrow_link blocked_sink)
 set_tests_properties(sick_hosts PROPERTIES LABELS long)
 quorate_timeout("host_simulator_sick;host_simulator_slow_voter;sick_hosts" 600)
 
 # One round of each kind. The hosts are the benchmark's.
 if(QUORATE_BUILD_BENCH AND QUORATE_GRPC)
-  add_test(NAME host_rounds COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/host_rounds.py $<TARGET_FILE:groups_host>
+  add_test(NAME host_rounds COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/../processes/hosts/host_rounds.py $<TARGET_FILE:groups_host>
     --groups 100 --rounds 7)
   quorate_timeout(host_rounds 600)
 endif()

@@ -3,9 +3,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
-#include "multiraft/bundle.h"
-#include "multiraft/leader_search.h"
-#include "multiraft/log_entries.h"
+#include "multiraft/groups/leader_search.h"
+#include "multiraft/links/bundle.h"
+#include "multiraft/log/log_entries.h"
 #include "support/catch.h"
 
 namespace quorate::multiraft {

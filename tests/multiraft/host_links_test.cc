@@ -1,10 +1,10 @@
-#include "multiraft/host_links.h"
+#include "multiraft/links/host_links.h"
 
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "multiraft/peer_room.h"
+#include "multiraft/links/peer_room.h"
 #include "quorate/testing/manual_executor.h"
 #include "support/catch.h"
 

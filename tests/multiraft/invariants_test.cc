@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/xoshiro.h"
-#include "multiraft/group_catalog.h"
+#include "multiraft/groups/group_catalog.h"
 #include "quorate/testing/manual_executor.h"
 #include "support/broken_invariant.h"
 #include "testing/sim_file_system.h"

@@ -1,4 +1,4 @@
-#include "multiraft/pace.h"
+#include "multiraft/overload/pace.h"
 
 #include "support/catch.h"
 

@@ -1,5 +1,5 @@
 // Several threads share one bundle.
-#include "multiraft/receive_crew.h"
+#include "multiraft/links/receive_crew.h"
 
 #include <atomic>
 

@@ -1,4 +1,4 @@
-#include "multiraft/sickness.h"
+#include "multiraft/health/sickness.h"
 
 #include <algorithm>
 #include <atomic>
@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "multiraft/common_pause.h"
-#include "multiraft/congestion.h"
+#include "multiraft/health/congestion.h"
+#include "multiraft/overload/common_pause.h"
 #include "multiraft/queued_log_sink.h"
 #include "support/catch.h"
 

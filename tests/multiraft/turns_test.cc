@@ -1,4 +1,4 @@
-#include "multiraft/turns.h"
+#include "multiraft/budgets/turns.h"
 
 #include <memory>
 #include <utility>

@@ -184,7 +184,7 @@ class Series:
     def named(self) -> dict[str, str]:
         """Returns the bugs that the tests enable, as a map from id to description. A description may be empty."""
         bugs: dict[str, str] = {}
-        for test in sorted((self.root / "tests").glob("*/*.cc")):
+        for test in sorted((self.root / "tests").rglob("*.cc")):
             text = test.read_text()
             for bug in re.findall(r'OneMutant \w+\("([^"]+)"\)', text):
                 bugs.setdefault(bug, "")

@@ -1,6 +1,6 @@
 // The active controller on a quorum of one whose log refuses what it is handed: what callers hear, and that nothing
 // goes round in circles.
-#include "requests/active_controller.h"
+#include "cluster/requests/active_controller.h"
 
 #include <memory>
 #include <optional>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/xoshiro.h"
+#include "cluster/requests/request_table.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_snapshot.h"
 #include "node/metadata_applier.h"
@@ -17,7 +18,6 @@
 #include "quorate/storage_adapters.h"
 #include "quorate/testing/manual_executor.h"
 #include "quorate/transport_adapters.h"
-#include "requests/request_table.h"
 #include "support/catch.h"
 
 namespace quorate::node {

@@ -1,4 +1,5 @@
-// A controller and broker inside an application. tests/operations/embedded_kafka.py runs one as real processes.
+// A controller and broker inside an application. tests/processes/operations/embedded_kafka.py runs one as real
+// processes.
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
@@ -14,7 +15,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "monitor/in_sync.h"
+#include "cluster/health/monitor/in_sync.h"
 #include "node/member_start.h"
 #include "node/node_cluster.h"
 #include "quorate/blocking.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "kafka/rpc_replica_channel.h"
+#include "cluster/server/rpc_replica_channel.h"
 #include "node/node_cluster.h"
 #include "support/catch.h"
 #include "wire/errors.h"

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "cluster/requests/methods.h"
 #include "node/node_cluster.h"
 #include "quorate/status.h"
-#include "requests/methods.h"
 #include "support/catch.h"
 
 namespace quorate::node {

@@ -5,12 +5,12 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/requests/admin_codec.h"
+#include "cluster/requests/methods.h"
 #include "node/records_fixture.h"
 #include "quorate/migration.h"
 #include "quorate/quorum_recovery.h"
 #include "quorate/storage_adapters.h"
-#include "requests/admin_codec.h"
-#include "requests/methods.h"
 
 namespace quorate::node {
 namespace {

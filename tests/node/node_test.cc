@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "cluster/requests/admin_codec.h"
+#include "cluster/requests/admin_types.h"
+#include "cluster/requests/broker_codec.h"
+#include "cluster/requests/methods.h"
 #include "node/node_cluster.h"
 #include "quorate/status.h"
-#include "requests/admin_codec.h"
-#include "requests/admin_types.h"
-#include "requests/broker_codec.h"
-#include "requests/methods.h"
 #include "support/catch.h"
 
 namespace quorate::node {

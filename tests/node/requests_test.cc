@@ -2,10 +2,10 @@
 #include <string>
 #include <utility>
 
+#include "cluster/requests/admin_codec.h"
+#include "cluster/requests/methods.h"
 #include "node/node_cluster.h"
 #include "quorate/status.h"
-#include "requests/admin_codec.h"
-#include "requests/methods.h"
 #include "support/catch.h"
 
 namespace quorate::node {

@@ -19,7 +19,7 @@ function(quick_cases program)
 endfunction()
 
 function(quick_processes layer name script)
-  quick_test(${layer} ${name} ${QUORATE_CLIENT_PYTHON} -B ${PROJECT_SOURCE_DIR}/tests/operations/${script} ${ARGN})
+  quick_test(${layer} ${name} ${QUORATE_CLIENT_PYTHON} -B ${PROJECT_SOURCE_DIR}/tests/processes/operations/${script} ${ARGN})
 endfunction()
 
 quick_cases(test_raft base raft scenarios)

@@ -1,5 +1,5 @@
-// Tests the calls that work on any member. `quorate-sim --writers` and tests/operations/any_member.py add random
-// faults.
+// Tests the calls that work on any member. `quorate-sim --writers` and tests/processes/operations/any_member.py add
+// random faults.
 #include <algorithm>
 #include <coroutine>
 #include <exception>

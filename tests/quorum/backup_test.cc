@@ -8,10 +8,10 @@
 
 #include "quorate/quorum_recovery.h"
 #include "quorate/status.h"
-#include "quorum/checkpoint_stream.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/session_support.h"
 #include "quorum/snapshot_support.h"
+#include "quorum/snapshots/checkpoint_stream.h"
 #include "raft/lineage.h"
 #include "storage/layout.h"
 #include "support/catch.h"

@@ -11,13 +11,13 @@
 #include "absl/strings/match.h"
 #include "quorate/quorum_recovery.h"
 #include "quorate/status.h"
-#include "quorum/checkpoint_stream.h"
-#include "quorum/database_note.h"
-#include "quorum/note_budget.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/session_support.h"
 #include "quorum/snapshot_file.h"
 #include "quorum/snapshot_support.h"
+#include "quorum/snapshots/checkpoint_stream.h"
+#include "quorum/state_on_disk/database_note.h"
+#include "quorum/state_on_disk/note_budget.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {

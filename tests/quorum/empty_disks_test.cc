@@ -7,8 +7,8 @@
 #include "absl/strings/match.h"
 #include "quorate/limits.h"
 #include "quorate/quorum_recovery.h"
-#include "quorum/calling_thread.h"
 #include "quorum/quorum_cluster.h"
+#include "quorum/recovery/calling_thread.h"
 #include "raft/quorum_notes.h"
 #include "support/catch.h"
 

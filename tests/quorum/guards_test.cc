@@ -9,8 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
-#include "quorum/checkpoint_stream.h"
 #include "quorum/quorum_cluster.h"
+#include "quorum/snapshots/checkpoint_stream.h"
 #include "quorum/strand_watch.h"
 #include "support/catch.h"
 

@@ -1,4 +1,5 @@
-// Tests when a quorum's level rises, and whom it shuts out. tests/operations/mixed_quorum.py runs a real older release.
+// Tests when a quorum's level rises, and whom it shuts out. tests/processes/operations/mixed_quorum.py runs a real
+// older release.
 #include <cstdint>
 #include <memory>
 #include <utility>

@@ -2,8 +2,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "quorum/membership/roll_call.h"
 #include "quorum/quorum_cluster.h"
-#include "quorum/roll_call.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {

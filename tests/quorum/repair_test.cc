@@ -11,7 +11,7 @@
 #include "quorate/quorum_recovery.h"
 #include "quorate/status.h"
 #include "quorum/quorum_cluster.h"
-#include "quorum/repair_link.h"
+#include "quorum/repair/repair_link.h"
 #include "storage/layout.h"
 #include "storage/segment_format.h"
 #include "support/catch.h"

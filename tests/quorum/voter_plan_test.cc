@@ -1,4 +1,4 @@
-#include "quorum/voter_plan.h"
+#include "quorum/membership/voter_plan.h"
 
 #include <algorithm>
 #include <string>

@@ -25,6 +25,6 @@ cd "$folder"
 if [[ $* == *groups_host* ]]; then nice cmake -DQUORATE_BUILD_BENCH=ON build/release >&2; fi
 # This target is today's, and uses the release's API.
 if [[ $* == *entry_point* ]]; then
-  nice cmake -DCMAKE_PROJECT_quorate_INCLUDE="$top/tests/entry_points/program.cmake" build/release >&2
+  nice cmake -DCMAKE_PROJECT_quorate_INCLUDE="$top/tests/processes/entry_points/program.cmake" build/release >&2
 fi
 nice ninja -C build/release -j"${JOBS:-2}" "$@" >&2

@@ -6,8 +6,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "clients/clients.h"
-#include "clients/steady_producer.h"
+#include "processes/kafka_clients/clients.h"
+#include "processes/kafka_clients/steady_producer.h"
 #include "support/catch.h"
 #include "support/process.h"
 #include "support/wait.h"

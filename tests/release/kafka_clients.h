@@ -7,7 +7,8 @@
 
 namespace quorate::testing {
 
-// Returns whether the clients can run on this machine. The function Have in tests/clients/clients.h does the check.
+// Returns whether the clients can run on this machine. The function Have in tests/processes/kafka_clients/clients.h
+// does the check.
 bool HaveKafkaClients();
 
 // Creates the topics that must exist before the update. Call it while all nodes still run the previous release.

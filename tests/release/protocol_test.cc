@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/requests/methods.h"
+#include "cluster/requests/strict_parse.h"
 #include "node/node_cluster.h"
 #include "release/recording_network.h"
-#include "requests/methods.h"
-#include "requests/strict_parse.h"
 #include "support/catch.h"
 #include "transport/peer_codec.h"
 

@@ -24,7 +24,7 @@ provide() {
   local commit
   commit=$(sed -n "s/^$1 //p" "$here/releases.txt")
   old=$folder/$commit/$2
-  [ "$2" != entry_point ] || old+=-$(cat "$here"/../entry_points/*.{cc,h} | cksum | cut -d' ' -f1)
+  [ "$2" != entry_point ] || old+=-$(cat "$here"/../processes/entry_points/*.{cc,h} | cksum | cut -d' ' -f1)
   [[ -x $old && $(ldd "$old" 2>&1) != *"not found"* ]] && return
   echo "Building $old"
   "$here/build_release.sh" "${@:3}" "$commit" "$work/$commit" "$2"
@@ -33,28 +33,28 @@ provide() {
 }
 
 provide 0.5.0 entry_point --quick
-"$SETUP_PYTHON" -B "$here/../entry_points/upgrade.py" "$SETUP_BUILD"/{bin/quorate,tests/entry_points/entry_point} "$old"
+"$SETUP_PYTHON" -B "$here/../processes/entry_points/upgrade.py" "$SETUP_BUILD"/{bin/quorate,tests/processes/entry_points/entry_point} "$old"
 if $only_last; then exit 0; fi
 (setup_build counter_member replicated_kv partitioned_workers sharded_kv groups_host)
 provide 0.5.0 quorate --quick
-"$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
+"$SETUP_PYTHON" -B "$here/../processes/operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
 provide 0.4.0 quorate --quick
-"$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
+"$SETUP_PYTHON" -B "$here/../processes/operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
 provide 0.4.0 replicated_kv --quick
-"$SETUP_PYTHON" -B "$here/../operations/mixed_quorum.py" "$SETUP_BUILD/examples/replicated_kv/replicated_kv" "$old"
-"$SETUP_PYTHON" -B "$here/../operations/any_member.py" "$SETUP_BUILD/tests/operations/counter_member" --old "$old"
+"$SETUP_PYTHON" -B "$here/../processes/operations/mixed_quorum.py" "$SETUP_BUILD/examples/replicated_kv/replicated_kv" "$old"
+"$SETUP_PYTHON" -B "$here/../processes/operations/any_member.py" "$SETUP_BUILD/tests/processes/operations/counter_member" --old "$old"
 for example in partitioned_workers sharded_kv; do
   provide 0.4.0 $example --quick
-  "$SETUP_PYTHON" -B "$here/../operations/shard_upgrade.py" "$SETUP_BUILD/bin/quorate" \
+  "$SETUP_PYTHON" -B "$here/../processes/operations/shard_upgrade.py" "$SETUP_BUILD/bin/quorate" \
     "$SETUP_BUILD/examples/$example/$example" --old "$old"
 done
 provide 0.4.0 groups_host --quick
-"$SETUP_PYTHON" -B "$here/../multiraft/host_rounds.py" "$SETUP_BUILD/bench/compare/groups_host" --old "$old" \
+"$SETUP_PYTHON" -B "$here/../processes/hosts/host_rounds.py" "$SETUP_BUILD/bench/compare/groups_host" --old "$old" \
   --groups 30 --rounds 1
 provide 0.3.0 quorate --quick
-"$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
+"$SETUP_PYTHON" -B "$here/../processes/operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
 provide 0.2.0 quorate
-"$SETUP_PYTHON" -B "$here/../operations/upgrade.py" "$SETUP_BUILD/bin/quorate" "$old"
+"$SETUP_PYTHON" -B "$here/../processes/operations/upgrade.py" "$SETUP_BUILD/bin/quorate" "$old"
 provide 0.1.0 quorate
 setup_packages java
 setup_java_client

@@ -1,5 +1,5 @@
 // The router of calls by key, in simulated time, against three scripted servers with one partition.
-#include "service/key_router.h"
+#include "service/by_key/key_router.h"
 
 #include <deque>
 #include <map>

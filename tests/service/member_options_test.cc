@@ -1,4 +1,5 @@
-// Tests the options that make a QuorumMember a service. tests/operations/tickets.py uses them with real processes.
+// Tests the options that make a QuorumMember a service. tests/processes/operations/tickets.py uses them with real
+// processes.
 #include <unistd.h>
 
 #include <algorithm>

@@ -7,10 +7,10 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "service/client_links.h"
-#include "service/key_codec.h"
+#include "service/by_key/key_codec.h"
+#include "service/by_key/topic_client.h"
+#include "service/client/client_links.h"
 #include "service/proposal_link.h"
-#include "service/topic_client.h"
 
 namespace quorate::testing::simulator {
 namespace {

@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "broker/batches/compression.h"
+#include "broker/batches/record_batch.h"
 #include "support/catch.h"
-#include "wire/compression.h"
-#include "wire/record_batch.h"
 
 namespace quorate::testing {
 

@@ -48,7 +48,7 @@ def scripts_not_run(tests: list[str]) -> Iterator[str]:
     """A script that ctest doesn't run must be run by a shell script, or be described for a run by hand."""
     callers = [ROOT / ".ci/run", *TESTS.rglob("*.sh"), *(ROOT / "docs").rglob("*.md")]
     text = "".join([*tests, *(file.read_text() for file in callers)])
-    for folder in ("operations", "entry_points", "docs", "mutants", "tidy"):
+    for folder in ("processes/operations", "processes/entry_points", "docs", "mutants", "tidy"):
         for file in sorted((TESTS / folder).glob("*.py")):
             if "__main__" in file.read_text() and not re.search(rf"\b{re.escape(file.name)}", text):
                 yield f"no test runs {file.relative_to(ROOT)}, and no page describes it"

@@ -17,8 +17,8 @@ namespace {
 // The folders that have no unity build.
 const std::set<std::string> kApart = {"tests/fuzz", "tests/install"};
 // The folders that share a unity build with lib/node.
-const std::set<std::string> kBuiltWithNode = {"lib/auth", "lib/monitor", "lib/reports", "lib/test_cluster",
-                                              "lib/transfer"};
+const std::set<std::string> kBuiltWithNode = {"lib/cluster/auth", "lib/cluster/health/monitor", "lib/cluster/reports",
+                                              "lib/node/test_cluster", "lib/node/transfer"};
 
 // Extracts the parameter types: "const std::string& name, int count = 1)…" gives "const std::string&,int,".
 std::string ParameterTypes(const std::string& from) {

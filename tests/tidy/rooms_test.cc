@@ -119,7 +119,7 @@ TEST_CASE("The rule itself tells right from wrong", "[tidy]") {
   CHECK_FALSE(Objection("raft", "quorum/engine.h").empty());
   CHECK_FALSE(Objection("storage", "quorate/raft/core.h").empty());
   CHECK_FALSE(Objection("broker", "controller/topics.h").empty());
-  CHECK_FALSE(Objection("node", "test_cluster/cluster_faults.h").empty());
+  CHECK_FALSE(Objection("node", "node/test_cluster/cluster_faults.h").empty());
   CHECK_FALSE(Objection("cli", "node/properties.h").empty());
 }
 
@@ -154,8 +154,8 @@ TEST_CASE("No header includes gRPC or protobuf, but those that only .cc files in
 TEST_CASE("Pure rooms include nothing that blocks, waits or draws lots", "[tidy]") {
   const std::set<std::string> banned = {"<thread>", "<mutex>",   "<condition_variable>", "<future>", "<chrono>",
                                         "<random>", "<fstream>", "<iostream>",           "<ctime>",  "<unistd.h>"};
-  for (const SourceFile& file :
-       ReadSources({"lib/raft", "lib/controller", "lib/metadata", "lib/wire", "lib/partition", "lib/groups"})) {
+  for (const SourceFile& file : ReadSources(
+           {"lib/raft", "lib/controller", "lib/metadata", "lib/wire", "lib/cluster/partition", "lib/broker/groups"})) {
     for (const Include& include : IncludesOf(file)) {
       INFO(file.path << ":" << include.line);
       CHECK_FALSE((include.angled && banned.contains("<" + include.target + ">")));

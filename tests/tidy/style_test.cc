@@ -42,7 +42,7 @@ std::vector<Ban> Bans() {
        {"std::thread", "std::jthread", "std::async"},
        std::regex(R"(\bstd::(thread(?!::id)|jthread|async)\b)"),
        {"lib"},
-       {"lib/base/", "lib/net/", "lib/transport/", "lib/http/listener.",
+       {"lib/base/", "lib/net/", "lib/transport/", "lib/net/http/listener.",
         "lib/testing/transport_conformance.cc"},  // the suite calls from several at once
        "take an Executor (quorate/environment.h)"},
       {"entropy",
@@ -63,7 +63,7 @@ std::vector<Ban> Bans() {
        {"socket", "bind", "listen", "accept", "connect", "getaddrinfo"},
        std::regex(R"(::(socket|bind|listen|accept4?|connect|getaddrinfo)\s*\()"),
        {"lib"},
-       {"lib/net/", "lib/transport/", "lib/http/listener.", "lib/cli/server/systemd."},
+       {"lib/net/", "lib/transport/", "lib/net/http/listener.", "lib/cli/server/systemd."},
        "take a Transport (quorate/transport.h)"},
       {"an end of the process",
        {"abort", "exit", "terminate"},
@@ -119,17 +119,19 @@ std::vector<Ban> Bans() {
            R"(\b(sleep_for|sleep_until|usleep|nanosleep|SleepFor|sleep)\s*\(|\bCondVar(\(\)\.|\{\}\.| never\b)|\bpoll\(nullptr)"),
        {"lib", "tests", "examples"},
        {"lib/base/", "lib/net/", "lib/transport/", "tests/support/wait.cc", "tests/transport/", "tests/tidy/",
-        "tests/operations/sync_hangs.cc",
+        "tests/processes/operations/sync_hangs.cc",
         // These poll a remote cluster, or back off from it.
         "lib/cli/admin/replica_moves.cc", "lib/cli/admin/directory_moves.cc", "lib/cli/migrate/target_cluster.cc",
-        "lib/cli/server/health_command.cc", "lib/monitor/check_health.cc", "lib/raft_topics/admin/topic_backup.cc",
-        "lib/raft_topics/admin/partition_comparison.cc", "lib/client/cluster_client.cc",
-        "examples/replicated_sqlite/client.cc", "examples/replicated_kv/demonstration.cc",
+        "lib/cli/server/health_command.cc", "lib/cluster/health/monitor/check_health.cc",
+        "lib/cluster/sharded_state/admin/topic_backup.cc", "lib/cluster/sharded_state/admin/partition_comparison.cc",
+        "lib/cluster/client/cluster_client.cc", "examples/replicated_sqlite/client.cc",
+        "examples/replicated_kv/demonstration.cc",
         // These block their caller, and poll a state whose changes nothing announces.
-        "lib/multiraft/quorum_host.cc", "lib/node/cluster_member.cc", "lib/service/quorum_member.cc",
-        "lib/service/run_until_signalled.cc", "lib/test_cluster/test_cluster.cc",
+        "lib/multiraft/quorum_host.cc", "lib/node/cluster_member.cc", "lib/service/member/quorum_member.cc",
+        "lib/service/member/run_until_signalled.cc", "lib/node/test_cluster/test_cluster.cc",
         // Their delays are the fault.
-        "tests/multiraft/sick_host.cc", "tests/entry_points/faults.cc", "tests/entry_points/load.cc"},
+        "tests/processes/hosts/sick_host.cc", "tests/processes/entry_points/faults.cc",
+        "tests/processes/entry_points/load.cc"},
        "wait for a condition with a deadline (tests/support/wait.h), or use virtual time"},
   };
 }

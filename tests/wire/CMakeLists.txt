@@ -5,8 +5,8 @@ target_link_libraries(quorate_all_messages PUBLIC quorate::wire PRIVATE quorate_
 quorate_optimize_lightly(quorate_all_messages)
 
 quorate_test(wire
-  SOURCES allocations.cc batch_check_test.cc compression_test.cc invariants_test.cc random_frames_test.cc
-          record_batch_test.cc recorded_frames_test.cc
+  SOURCES allocations.cc ../broker/batches/batch_check_test.cc ../broker/batches/compression_test.cc invariants_test.cc
+          random_frames_test.cc ../broker/batches/record_batch_test.cc recorded_frames_test.cc
   DEPENDS quorate_all_messages)
 target_compile_definitions(test_wire PRIVATE QUORATE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 # allocations.cc replaces operator new and operator delete with malloc() and free(). In a unity build the compiler would

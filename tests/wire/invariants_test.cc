@@ -2,9 +2,9 @@
 // and expect those checks to fail.
 #include <string>
 
+#include "broker/batches/batch_builder.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
-#include "wire/batch_builder.h"
 #include "wire/frame.h"
 
 namespace quorate::wire {

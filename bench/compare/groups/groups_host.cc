@@ -1,4 +1,4 @@
-// One host of the benchmark of many groups, and of tests/multiraft/host_rounds.py. hosts.py has the commands.
+// One host of the benchmark of many groups, and of tests/processes/hosts/host_rounds.py. hosts.py has the commands.
 //
 //   groups_host ID MEMBERS DIRECTORY GROUPS create|open [inline]
 #include <atomic>

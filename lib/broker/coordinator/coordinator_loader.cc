@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/batch_walk.h"
+#include "broker/batches/record_batch.h"
+#include "broker/batches/records.h"
+#include "broker/replicas/batch_walk.h"
 #include "quorate/status.h"
-#include "wire/record_batch.h"
-#include "wire/records.h"
 
 namespace quorate::broker {
 

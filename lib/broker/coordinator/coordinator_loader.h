@@ -20,10 +20,10 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "groups/coordinator.h"
-#include "journal/journal.h"
-#include "shares/coordinator.h"
-#include "transactions/coordinator.h"
+#include "broker/groups/coordinator.h"
+#include "broker/journal/journal.h"
+#include "broker/shares/coordinator.h"
+#include "broker/transactions/coordinator.h"
 
 namespace quorate::broker {
 

@@ -12,11 +12,11 @@
 #include "base/invariant.h"
 #include "base/overloaded.h"
 #include "base/utf8.h"
-#include "broker/batch_walk.h"
-#include "partition/leading.h"
+#include "broker/batches/batch_builder.h"
+#include "broker/batches/batch_check.h"
+#include "broker/replicas/batch_walk.h"
+#include "cluster/partition/leading.h"
 #include "quorate/status.h"
-#include "wire/batch_builder.h"
-#include "wire/batch_check.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {

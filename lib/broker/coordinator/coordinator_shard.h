@@ -43,11 +43,11 @@
 #include "base/strand.h"
 #include "broker/coordinator/coordinator_loader.h"
 #include "broker/coordinator/coordinators.h"
-#include "broker/partition.h"
-#include "broker/partition_table.h"
-#include "groups/coordinator.h"
-#include "shares/coordinator.h"
-#include "transactions/coordinator.h"
+#include "broker/groups/coordinator.h"
+#include "broker/replicas/partition.h"
+#include "broker/replicas/partition_table.h"
+#include "broker/shares/coordinator.h"
+#include "broker/transactions/coordinator.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "broker/replicas.h"
-#include "groups/requests.h"
-#include "transactions/requests.h"
+#include "broker/groups/requests.h"
+#include "broker/replicas/replicas.h"
+#include "broker/transactions/requests.h"
 #include "wire/coordinator_key.h"
 
 namespace quorate::wire {

@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "broker/remote_requests.h"
+#include "broker/replicas/remote_requests.h"
 #include "quorate/status.h"
 
 namespace quorate::broker {

@@ -28,7 +28,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
 #include "broker/coordinator/coordinator_shards.h"
-#include "broker/replication/replica_channel.h"
+#include "cluster/replication/replica_channel.h"
 #include "wire/messages/transactions.h"
 
 namespace quorate::broker {

@@ -13,8 +13,8 @@
 #include "broker/coordinator/coordinators.h"
 #include "broker/coordinator/marker_writer.h"
 #include "broker/coordinator/transaction_verifier.h"
-#include "broker/replication/replica_channel.h"
-#include "broker/serve/producer_id_pool.h"
+#include "cluster/registration/producer_id_pool.h"
+#include "cluster/replication/replica_channel.h"
 
 namespace quorate::broker {
 

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "absl/strings/string_view.h"
-#include "broker/remote_requests.h"
+#include "broker/replicas/remote_requests.h"
 #include "wire/coordinator_key.h"
 
 namespace quorate::broker {

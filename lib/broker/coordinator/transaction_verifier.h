@@ -24,7 +24,7 @@
 
 #include "base/mutex.h"
 #include "broker/coordinator/coordinator_shards.h"
-#include "broker/replication/replica_channel.h"
+#include "cluster/replication/replica_channel.h"
 
 namespace quorate::broker {
 

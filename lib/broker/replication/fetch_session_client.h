@@ -25,7 +25,7 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
-#include "partition/replica.h"
+#include "cluster/partition/replica.h"
 #include "quorate/metadata.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"

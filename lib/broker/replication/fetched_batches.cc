@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/string_view.h"
-#include "broker/batch_walk.h"
-#include "wire/record_batch.h"
+#include "broker/batches/record_batch.h"
+#include "broker/replicas/batch_walk.h"
 
 namespace quorate::broker {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/buffer_slice.h"
-#include "partition/batch_info.h"
+#include "cluster/partition/batch_info.h"
 #include "wire/rule.h"
 
 namespace quorate::broker {

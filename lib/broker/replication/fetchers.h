@@ -1,8 +1,8 @@
 // File: broker/replication/fetchers.h
 //
 // The followers' side of replication: one fetch session per leader, shared by all local replicas that follow that
-// leader. Each replica decides which offset to fetch from and which batches to accept (partition/following.h). This
-// class sends the replicas' fetch positions to the leader, and passes the responses to the replicas.
+// leader. Each replica decides which offset to fetch from and which batches to accept (cluster/partition/following.h).
+// This class sends the replicas' fetch positions to the leader, and passes the responses to the replicas.
 //
 //   auto fetchers = Fetchers::Make(context, channel);
 //   context->hooks.on_fetch = …       // a callback that calls fetchers->OnChange
@@ -44,10 +44,10 @@
 #include "absl/container/btree_map.h"
 #include "base/mutex.h"
 #include "base/throttle.h"
-#include "broker/partition.h"
-#include "broker/pinned_frames.h"
+#include "broker/replicas/partition.h"
+#include "broker/replicas/pinned_frames.h"
 #include "broker/replication/fetch_session_client.h"
-#include "broker/replication/replica_channel.h"
+#include "cluster/replication/replica_channel.h"
 #include "quorate/environment.h"
 
 namespace quorate::broker {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/batch_walk.h"
+#include "broker/replicas/batch_walk.h"
 
 namespace quorate::broker {
 

@@ -7,8 +7,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "journal/journal.h"
-#include "wire/record_batch.h"
+#include "broker/batches/record_batch.h"
+#include "broker/journal/journal.h"
 
 namespace quorate::broker {
 

@@ -10,8 +10,8 @@
 #include <optional>
 #include <utility>
 
-#include "broker/partition.h"
-#include "broker/replication/isr_proposals.h"
+#include "broker/replicas/partition.h"
+#include "cluster/replication/isr_proposals.h"
 
 namespace quorate::broker {
 

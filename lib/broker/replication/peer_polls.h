@@ -20,8 +20,8 @@
 #include "absl/container/btree_map.h"
 #include "absl/time/time.h"
 #include "base/mutex.h"
-#include "broker/partition_table.h"
-#include "broker/replication/replica_channel.h"
+#include "broker/replicas/partition_table.h"
+#include "cluster/replication/replica_channel.h"
 
 namespace quorate::broker {
 

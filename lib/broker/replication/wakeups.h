@@ -22,8 +22,8 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "base/mutex.h"
-#include "broker/partition.h"
-#include "broker/replication/replica_channel.h"
+#include "broker/replicas/partition.h"
+#include "cluster/replication/replica_channel.h"
 
 namespace quorate::broker {
 

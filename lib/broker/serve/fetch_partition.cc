@@ -7,14 +7,14 @@
 
 #include "absl/strings/string_view.h"
 #include "base/response_budget.h"
-#include "broker/aborted_transactions.h"
-#include "broker/batch_walk.h"
-#include "broker/marker_search.h"
-#include "journal/errors.h"
-#include "partition/replica.h"
+#include "broker/batches/batch_builder.h"
+#include "broker/journal/errors.h"
+#include "broker/replicas/aborted_transactions.h"
+#include "broker/replicas/batch_walk.h"
+#include "broker/replicas/marker_search.h"
+#include "cluster/partition/replica.h"
 #include "quorate/metadata.h"
 #include "quorate/status.h"
-#include "wire/batch_builder.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {

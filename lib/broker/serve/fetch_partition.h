@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/partition_table.h"
+#include "broker/replicas/partition_table.h"
 #include "wire/messages/fetch.h"
 
 namespace quorate::broker {

@@ -9,7 +9,7 @@
 
 #include <string>
 
-#include "broker/partition_table.h"
+#include "broker/replicas/partition_table.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/produce.h"
 #include "wire/messages/share_fetch.h"

@@ -15,14 +15,14 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "broker/batch_walk.h"
-#include "broker/replicas.h"
-#include "journal/decompression_turn.h"
-#include "journal/journal.h"
+#include "broker/batches/record_batch.h"
+#include "broker/batches/records.h"
+#include "broker/journal/decompression_turn.h"
+#include "broker/journal/journal.h"
+#include "broker/replicas/batch_walk.h"
+#include "broker/replicas/replicas.h"
 #include "wire/errors.h"
 #include "wire/messages/log_offsets.h"
-#include "wire/record_batch.h"
-#include "wire/records.h"
 
 namespace quorate::broker {
 namespace {

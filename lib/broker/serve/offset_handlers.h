@@ -9,8 +9,8 @@
 
 #include <cstdint>
 
-#include "broker/partition_table.h"
-#include "broker/replicas.h"
+#include "broker/replicas/partition_table.h"
+#include "broker/replicas/replicas.h"
 
 namespace quorate::broker {
 

@@ -9,13 +9,13 @@
 #include "absl/time/time.h"
 #include "base/problem_kinds.h"
 #include "base/utf8.h"
-#include "broker/batch_walk.h"
+#include "broker/batches/batch_check.h"
 #include "broker/coordinator/transaction_verifier.h"
+#include "broker/journal/decompression_turn.h"
+#include "broker/replicas/batch_walk.h"
 #include "broker/serve/leader_hints.h"
-#include "journal/decompression_turn.h"
+#include "cluster/partition/batch_info.h"
 #include "metadata/version_gate.h"
-#include "partition/batch_info.h"
-#include "wire/batch_check.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {

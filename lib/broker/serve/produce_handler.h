@@ -24,12 +24,12 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/mutex.h"
-#include "broker/partition_table.h"
-#include "broker/pinned_frames.h"
-#include "broker/replicas.h"
+#include "broker/batches/record_batch.h"
+#include "broker/replicas/partition_table.h"
+#include "broker/replicas/pinned_frames.h"
+#include "broker/replicas/replicas.h"
 #include "quorate/environment.h"
 #include "wire/messages/produce.h"
-#include "wire/record_batch.h"
 
 namespace quorate::broker {
 

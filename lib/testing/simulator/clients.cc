@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
-#include "quorum/local_call.h"
+#include "quorum/apply/local_call.h"
 
 namespace quorate::testing::simulator {
 namespace {

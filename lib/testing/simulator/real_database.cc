@@ -8,9 +8,9 @@
 #include "base/crc32c.h"
 #include "base/little_endian.h"
 #include "quorate/system.h"
-#include "quorum/checkpoint_stream.h"
-#include "quorum/database_note.h"
-#include "quorum/disk_state_machine_cast.h"
+#include "quorum/snapshots/checkpoint_stream.h"
+#include "quorum/state_on_disk/database_note.h"
+#include "quorum/state_on_disk/disk_state_machine_cast.h"
 
 namespace quorate::testing::simulator {
 namespace {

@@ -1,0 +1,20 @@
+// OffsetCommit: stores a group's offsets. broker/groups/committed_offsets.cc does the work.
+#include "broker/handlers/group_routing.h"
+#include "cluster/server/ruling.h"
+
+namespace quorate::kafka {
+namespace {
+
+void Authorize(Ruling<wire::OffsetCommitRequest>& r) {
+  OnGroup<kRead>(r);
+  OnEachTopic<kRead>(r);
+}
+
+}  // namespace
+
+void ServeOffsetCommit(const Backend& backend, ApiTable* table) {
+  if (backend.groups == nullptr) return;
+  table->Serve<wire::OffsetCommitRequest>({.needs = Authorize}, ToGroupCoordinator(backend));
+}
+
+}  // namespace quorate::kafka

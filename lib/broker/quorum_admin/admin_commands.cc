@@ -1,0 +1,64 @@
+// AdminCommands: a QuorumAdmin and the comparison of replicas, under a member's security settings.
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cluster/requests/methods.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/member_service.h"
+#include "quorate/quorum_admin.h"
+#include "quorate/transport_adapters.h"
+#include "security/principal.h"
+
+namespace quorate {
+namespace {
+
+struct MemberAdmin final : MemberService {
+  explicit MemberAdmin(std::unique_ptr<QuorumAdmin> running) : admin(std::move(running)) {}
+  std::unique_ptr<QuorumAdmin> admin;
+};
+
+bool MayCommand(const MemberAuthorizer& authorize, const RpcRequest& call) {
+  using Operation = MemberAccess::Operation;
+  if (authorize == nullptr) return true;
+  const absl::string_view caller = call.principal.empty() ? security::kAnonymous : absl::string_view(call.principal);
+  // A forwarded command has the principal of the member that has judged it.
+  return authorize(
+             {call.method == requests::kDescribeQuorum ? Operation::kDescribe : Operation::kAdminister, caller}) ||
+         authorize({Operation::kJoin, caller});
+}
+
+// A member closes its port before it destroys its node, so the handler may keep the pointer.
+void ServeComparison(const MemberService::Parts& parts) {
+  auto compare = [node = parts.node, authorize = parts.authorize](const RpcRequest& call, RpcReply reply) {
+    if (!MayCommand(authorize, call)) {
+      return std::move(reply)(
+          MakeKafkaError(kafka_errors::kClusterAuthorizationFailed, "the caller may not compare the replicas"));
+    }
+    // The comparison ends first, so that the caller learns which member is silent.
+    node->CompareReplicas(
+        call.timeout * 0.8, [reply = std::move(reply)](const absl::StatusOr<ReplicaComparison>& result) mutable {
+          if (!result.ok()) return std::move(reply)(result.status());
+          std::move(reply)(absl::StrCat(result->AllAgree() ? requests::kReplicasAgree : "", result->ToString()));
+        });
+  };
+  parts.port->Handle(requests::kCompareReplicas, std::move(compare));
+}
+
+}  // namespace
+
+MemberService::Factory AdminCommands() {
+  return [](const MemberService::Parts& parts) -> absl::StatusOr<std::unique_ptr<MemberService>> {
+    absl::StatusOr<std::unique_ptr<QuorumAdmin>> admin = QuorumAdmin::Create(
+        {.node = parts.node,
+         .listener = parts.port,
+         .leader_endpoint = parts.leader_endpoint,
+         .rpc = NewGrpcRpcClient({.tls = parts.tls}),
+         .authorize = [authorize = parts.authorize](const RpcRequest& call) { return MayCommand(authorize, call); }});
+    if (!admin.ok()) return admin.status();
+    ServeComparison(parts);
+    return std::make_unique<MemberAdmin>(*std::move(admin));
+  };
+}
+
+}  // namespace quorate

@@ -1,0 +1,52 @@
+// File: broker/reports/journal_logs.h
+//
+// The journal (the shared write-ahead log) as a LogSource. No replica has to be opened for a report.
+//
+// Thread-safe.
+#ifndef QUORATE_BROKER_REPORTS_JOURNAL_LOGS_H_
+#define QUORATE_BROKER_REPORTS_JOURNAL_LOGS_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/journal/journal.h"
+#include "broker/replicas/log_doubts.h"
+#include "cluster/reports/log_source.h"
+#include "quorate/environment.h"
+
+namespace quorate::node {
+
+controller::ReplicaLog DescribeLog(const journal::PartitionState& state);
+
+class JournalLogs final : public LogSource {
+ public:
+  // A log whose directory is gone is reported only if its partition may begin empty.
+  enum class Loss : uint8_t { kNone, kUnaccepted, kAccepted };
+  using LossOf = std::function<Loss(const PartitionId&, const PartitionInfo&)>;
+
+  // `loss_of` may be null.
+  JournalLogs(journal::Journal* journal, std::shared_ptr<const broker::LogDoubts> doubts, LossOf loss_of,
+              Executor* executor)
+      : journal_(journal), doubts_(std::move(doubts)), loss_of_(std::move(loss_of)), executor_(executor) {}
+
+  [[nodiscard]] TopicKind kind() const override { return TopicKind::kRecords; }
+  [[nodiscard]] metadata::LogDoubt worst_doubt() const override { return doubts_->worst(); }
+  void Read(const PartitionId& id, const PartitionInfo& partition, Done done) override;
+  [[nodiscard]] std::optional<Reading> ReadDormant(const PartitionId& id,
+                                                   const PartitionInfo& partition) const override;
+  [[nodiscard]] std::vector<PartitionId> ListOffline() const override;
+
+ private:
+  journal::Journal* const journal_;
+  const std::shared_ptr<const broker::LogDoubts> doubts_;
+  const LossOf loss_of_;
+  Executor* const executor_;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_BROKER_REPORTS_JOURNAL_LOGS_H_

@@ -1,0 +1,72 @@
+#include "multiraft/links/pulse.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "base/little_endian.h"
+
+namespace quorate::multiraft {
+namespace {
+
+constexpr uint8_t kPulseVersion = 1;
+
+void AppendAge(absl::Duration age, std::string* bytes) {
+  AppendLittleEndian(static_cast<uint32_t>(std::min<int64_t>(absl::ToInt64Milliseconds(age), UINT32_MAX)), bytes);
+}
+
+}  // namespace
+
+Message WrapPulse(const TransportIdentity& from, NodeId to, IncarnationId process, const Pulse& pulse) {
+  std::string bytes;
+  AppendLittleEndian(kPulseVersion, &bytes);
+  AppendLittleEndian(pulse.number, &bytes);
+  AppendLittleEndian(pulse.received, &bytes);
+  AppendLittleEndian(static_cast<uint8_t>(pulse.is_full), &bytes);
+  AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.condition), &bytes);
+  for (const absl::Duration age : {pulse.vitals.oldest_write, pulse.vitals.oldest_work, pulse.link_wait}) {
+    AppendAge(age, &bytes);
+  }
+  AppendLittleEndian(pulse.arrival_rate, &bytes);
+  AppendLittleEndian(pulse.rate_elsewhere, &bytes);
+  AppendAge(absl::ZeroDuration(), &bytes);  // only release 0.5 uses this field
+  AppendAge(pulse.vitals.backlog, &bytes);
+  AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.is_overloaded), &bytes);
+  AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.lacks_disk), &bytes);
+  ProbeResponse probe;
+  probe.repair = Bytes::FromString(std::move(bytes));
+  return {.cluster_id = from.cluster_id,
+          .from = from.self,
+          .from_incarnation = from.incarnation,
+          .to = {to},
+          .request_incarnation = process,
+          .request_id = 1,
+          .body = std::move(probe)};
+}
+
+// A later release may append fields.
+std::optional<Pulse> PulseIn(const Message& message) {
+  const auto* const probe = std::get_if<ProbeResponse>(&message.body);
+  if (probe == nullptr) return std::nullopt;
+  ByteReader in(probe->repair.view());
+  if (in.Take<uint8_t>() != kPulseVersion) return std::nullopt;
+  Pulse pulse{.number = in.Take<uint64_t>()};
+  pulse.received = in.Take<uint64_t>();
+  pulse.is_full = in.Take<uint8_t>() != 0;
+  pulse.vitals.condition = static_cast<Condition>(in.Take<uint8_t>());
+  for (absl::Duration* age : {&pulse.vitals.oldest_write, &pulse.vitals.oldest_work, &pulse.link_wait}) {
+    *age = absl::Milliseconds(in.Take<uint32_t>());
+  }
+  pulse.arrival_rate = in.Take<uint64_t>();
+  pulse.rate_elsewhere = in.Take<uint64_t>();
+  if (!in.ok()) return std::nullopt;
+  // The fields that an older release doesn't send are read as 0.
+  in.Take<uint32_t>();
+  pulse.vitals.backlog = absl::Milliseconds(in.Take<uint32_t>());
+  pulse.vitals.is_overloaded = in.Take<uint8_t>() != 0;
+  pulse.vitals.lacks_disk = in.Take<uint8_t>() != 0;
+  return pulse;
+}
+
+}  // namespace quorate::multiraft

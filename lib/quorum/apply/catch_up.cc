@@ -1,0 +1,42 @@
+#include "quorum/apply/catch_up.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+
+namespace quorate::quorum {
+
+bool CatchUp::NeedsSnapshot() const {
+  return context_.core->role() == ReplicaRole::kFollower && context_.core->backlog().needs_snapshot;
+}
+
+bool CatchUp::HasReachedGoal() {
+  const raft::Core& core = *context_.core;
+  const Offset applied = feed_.applied_end();
+  if (feed_.loading() || NeedsSnapshot()) return false;
+  if (core.role() == ReplicaRole::kLeader) return applied > core.epoch_start();
+  const Offset committed = core.backlog().committed;
+  if (core.role() != ReplicaRole::kFollower || committed <= Offset(0)) return false;
+  goal_ = std::min(goal_.value_or(committed), committed);
+  // A new leader's high watermark can be far too low, for example after all members have restarted. But everything that
+  // earlier leaders committed precedes its first record.
+  return applied >= std::max(*goal_, core.log_start().end) && core.EpochAt(applied - 1) == core.epoch();
+}
+
+void CatchUp::MeasureLag() {
+  const Offset applied = feed_.finished();
+  if (applied < round_end_ && backlog_.Lacks(round_end_)) return;
+  round_end_ = context_.core->high_watermark();
+  backlog_.Note(applied < round_end_ ? context_.Now() : Instant(), applied, round_end_, round_end_);
+}
+
+std::string CatchUp::Describe() const {
+  if (is_done_ && !NeedsSnapshot()) return "";
+  const std::string node = absl::StrCat("node ", context_.options.self.id.value(), " is catching up: ");
+  if (feed_.loading()) return node + "it loads a snapshot";
+  if (NeedsSnapshot()) return node + "it fetches a copy of the state, because the leader's log begins after its own";
+  return absl::StrCat(node, "it has applied the log up to offset ", feed_.applied_end().value(), " of ",
+                      std::max(goal_.value_or(Offset(0)), context_.core->log_end().end).value());
+}
+
+}  // namespace quorate::quorum

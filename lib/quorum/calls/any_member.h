@@ -1,0 +1,88 @@
+// File: quorum/calls/any_member.h
+//
+// Connects the calls that work on any member to the engine: writes, SetVoters and comparisons
+// (docs/internals/any-member.md). A Node's quorum has only the roll call.
+//
+// Use it only on the engine's strand.
+#ifndef QUORATE_QUORUM_CALLS_ANY_MEMBER_H_
+#define QUORATE_QUORUM_CALLS_ANY_MEMBER_H_
+
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include "quorum/apply/commit_feed.h"
+#include "quorum/calls/early_calls.h"
+#include "quorum/calls/voter_clocks.h"
+#include "quorum/calls/writes.h"
+#include "quorum/comparison/comparisons.h"
+#include "quorum/membership/roll_call.h"
+#include "quorum/membership/wanted_voters.h"
+
+namespace quorate::quorum {
+
+class VoterPrograms;
+
+class AnyMember final : private PeerLinks::SideHandler {
+ public:
+  AnyMember(EngineContext& context, PeerLinks& peers, RepairLink& link, Calls& calls, CommitFeed& feed);
+
+  // Call it before the start.
+  void Enable();
+  void CoreStarted() { early_.Release(); }
+
+  void Write(Proposal proposal, ProposalDone done);
+  void ReadBarrier(absl::Duration timeout, ReadDone done);
+  void SetVoters(std::vector<Voter> voters, VoterChangeOptions options, CallDone done);
+  // Accepts a key without a directory.
+  void RemoveVoter(ReplicaKey key, VoterChangeOptions options, CallDone done);
+  void CompareReplicas(absl::Duration timeout, ComparisonDone done);
+  DigestOrders& digest_orders() { return comparisons_.orders(); }  // any thread
+
+  VoterPrograms& programs() { return *programs_; }  // after Enable
+
+  void AfterEvents();
+  [[nodiscard]] bool IsWriteDue() const { return writes_.IsDue(); }
+  // An orderly stop completes only the writes that are under way.
+  void SendWaitingWrites();
+  void OnTime(Instant now);
+  RollCall& roll_call() { return roll_call_; }
+  LagNotes& lag_notes() { return lag_notes_; }
+  void SetHistory(HistoryId history) { link_.SetHistory(history); }
+  void FailAll(const absl::Status& why);
+  [[nodiscard]] bool has_writes() const { return !writes_.empty(); }
+  [[nodiscard]] size_t write_bytes() const { return writes_.bytes(); }
+  [[nodiscard]] Instant NextDeadline() const { return std::min(caller_.NextDeadline(), writes_.NextDeadline()); }
+
+ private:
+  void OnSideMessage(const Message& message) override;
+  void OnConnected(NodeId peer) override;
+  [[nodiscard]] absl::Status Refusal(absl::Duration timeout) const;
+  void Serve(CallKind kind, absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply);
+  void Step();
+  // Calls `again` with the rest of the timeout and `done`, or else `done` with an error.
+  template <typename Done, typename Again>
+  void AfterRepair(absl::Duration timeout, size_t bytes, Done done, Again again);
+
+  EngineContext& context_;
+  PeerLinks& peers_;
+  Calls& calls_;
+  CommitFeed& feed_;
+
+  bool is_enabled_ = false;
+  EarlyCalls early_{context_};
+  SideLink link_;
+  RollCall roll_call_{context_, peers_, link_};
+  VoterClocks clocks_{context_, link_, roll_call_.roll()};
+  LagNotes lag_notes_{context_, link_, roll_call_};
+  WantedVoters wanted_voters_{context_, calls_, lag_notes_};
+  LeaderDesk desk_;
+  LeaderCaller caller_{context_, link_, calls_, desk_};
+  Writes writes_{context_, caller_};
+  Comparisons comparisons_{context_, link_, caller_};
+  std::shared_ptr<VoterPrograms> programs_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_CALLS_ANY_MEMBER_H_

@@ -1,0 +1,21 @@
+// File: quorum/calls/known_leader.h
+//
+// Tells who leads without the apply thread. Watchers run there, so they miss the hand-over that a slow query causes.
+//
+// Thread-safe, and doesn't block.
+#ifndef QUORATE_QUORUM_CALLS_KNOWN_LEADER_H_
+#define QUORATE_QUORUM_CALLS_KNOWN_LEADER_H_
+
+#include <optional>
+
+#include "quorate/quorum_node.h"
+#include "quorate/status.h"
+
+namespace quorate::quorum {
+
+// Returns nullopt for an application's own subclass of QuorumNode.
+std::optional<LeaderHint> LeaderKnownTo(const QuorumNode& node);
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_CALLS_KNOWN_LEADER_H_

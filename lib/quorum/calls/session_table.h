@@ -1,0 +1,126 @@
+// File: quorum/calls/session_table.h
+//
+// Tracks a quorum's client sessions and their applied proposals, so that a retried proposal isn't applied twice
+// (quorate/client_session.h).
+//
+// All members must have the same sessions and proposals in their tables, or they would disagree about which proposals
+// to apply. So these contents depend only on the log (M-30).
+//
+// The table also keeps the state machine's result for each proposal. If the results take too much memory, the table
+// drops the oldest results, but keeps their sessions and proposals. The table must not expire sessions to free that
+// memory. A result's size may differ between members, so the members would expire different sessions.
+//
+// Only the apply thread uses the table.
+#ifndef QUORATE_QUORUM_CALLS_SESSION_TABLE_H_
+#define QUORATE_QUORUM_CALLS_SESSION_TABLE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "quorate/batch.h"
+#include "quorate/client_session.h"
+#include "quorate/quorum_node.h"
+#include "quorate/state_machine.h"
+
+namespace quorate::quorum {
+
+class SessionTable {
+ public:
+  // Adds a session. If there are then more than `sessions_max` sessions, the least recently used ones expire.
+  void Open(SessionId id, uint32_t sessions_max) { Open(id, id.offset, sessions_max); }
+  // The same for a session whose id isn't the `offset` of its record. Returns false if that id is taken.
+  bool Open(SessionId id, Offset offset, uint32_t sessions_max);
+  // Checks the proposal that the log has at `offset`. Returns nullopt if it is new; the caller then applies it and
+  // calls Remember. Otherwise the caller skips the proposal, and responds with the returned value.
+  std::optional<absl::StatusOr<Proposed>> Admit(const ProposalId& id, Offset offset);
+  void Remember(const ProposalId& id, const Proposed& response);
+  // Adds the results to a proposal that was remembered without them, unless the table has forgotten it since.
+  void KeepResults(const ProposalId& id, std::vector<std::string> results);
+  // Visits the proposals at `from` or later whose results are kept.
+  void ForEachResult(Offset from, absl::FunctionRef<void(const Proposed&)> visit) const;
+
+  // Encodes the table for a snapshot, where its records precede the state machine's records. Returns no records if no
+  // session was ever opened. The encoded `versions` of the state (state_versions.h) go along, unless they are empty.
+  [[nodiscard]] std::vector<std::string> Encode(absl::string_view versions = {}) const;
+  // Replaces the table with the next `count` records.
+  absl::Status Load(SnapshotRecords& records, uint64_t count, std::string* versions = nullptr);
+
+  [[nodiscard]] size_t sessions() const { return sessions_.size(); }
+  // Whether a snapshot says that its state differs from the majority's (soundness.h).
+  [[nodiscard]] bool is_marked() const { return is_marked_; }
+  void set_marked(bool is_marked) { is_marked_ = is_marked; }
+  [[nodiscard]] size_t proposals() const { return proposals_; }
+  [[nodiscard]] size_t result_bytes() const { return result_bytes_; }
+
+ private:
+  struct Session {
+    SessionId id = {};
+    Offset last_used = {};
+    uint64_t settled_below = 0;                 // the client has stopped waiting for all lower sequence numbers
+    std::map<uint64_t, Proposed> applied = {};  // keyed by sequence number; DropResults may clear Proposed::results
+  };
+
+  absl::StatusOr<Proposed> AnswerInquiry(const Session& session, const ProposalId& id);
+  Session* Add(Session session);
+  void Keep(Session* session, uint64_t sequence, Proposed response);
+  void DropResults(Proposed* response);
+  void ForgetBelow(Session* session, uint64_t sequence);
+  void ExpireOldest();
+
+  std::map<Offset, Session> sessions_;        // keyed by SessionId::offset
+  std::map<Offset, Session*> by_last_use_;    // keyed by Session::last_used
+  std::map<Offset, Proposed*> with_results_;  // keyed by base offset, so the oldest is first
+  size_t proposals_ = 0;
+  bool is_marked_ = false;
+  size_t result_bytes_ = 0;
+};
+
+// ---- Session records ------------------------------------------------------------------------------------------------
+//
+// Encodes the proposals of client sessions for the log (docs/internals/formats/records.md).
+//
+// The proposals are stored in control batches. A release that predates sessions halts on such a batch, instead of
+// passing the records to its state machine. Each of the application's records gets a prefix and keeps its own offset.
+//
+// The functions keep no state, so any thread may call them.
+
+// A QuorumNode (a Raft member without the Kafka layer) announces this number to show that it can read session records.
+// The number goes into the handshake's field for quorate.version, which a QuorumNode doesn't otherwise use.
+inline constexpr int16_t kSessionsLevel = 1;
+// From this quorum level on, a random number names a session (M-92). A position would repeat after a restore of all
+// directories. A client from before would then share a new client's session, and get its results.
+inline constexpr int16_t kRandomSessionsLevel = 3;
+
+// Every record has a prefix. A proposal's first record also carries the proposal's id.
+inline constexpr size_t kSessionPrefixBytes = 4;
+inline constexpr size_t kProposalIdBytes = 32;
+
+// One proposal of a batch. Outside a session, each record counts as a proposal of its own.
+struct LoggedProposal {
+  Offset offset = {};
+  std::optional<ProposalId> id = {};
+  std::vector<absl::string_view> records = {};  // prefixes are stripped; empty if the proposal opens a session
+  uint32_t sessions_max = 0;                    // set only if the proposal opens a session
+  Offset session_number = {};                   // likewise: its SessionId::offset
+};
+
+// Returns the record that opens a session. The record holds the leader's `sessions_max`, so that all members use the
+// same limit and expire the same sessions. `random` draws the session's number, and is null below kRandomSessionsLevel.
+std::string EncodeOpenSession(uint32_t sessions_max, Random* random = nullptr, bool gathers = false);
+// Prefixes the records in place. A proposal without an id needs prefixes only if another proposal in its batch has an
+// id.
+void AddSessionPrefixes(const std::optional<ProposalId>& id, absl::Span<std::string> records);
+// Requires raft::CarriesProposals to be true for `batch`. The returned views point into the batch.
+absl::StatusOr<std::vector<LoggedProposal>> DecodeSessionBatch(const Batch& batch);
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_CALLS_SESSION_TABLE_H_

@@ -1,0 +1,58 @@
+// File: quorum/calls/writes.h
+//
+// QuorumNode::Write. It carries the proposals of the member's WriteSession to the leader, and holds each result back
+// until this member has applied the records.
+//
+// Use it only on the engine's strand.
+#ifndef QUORATE_QUORUM_CALLS_WRITES_H_
+#define QUORATE_QUORUM_CALLS_WRITES_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "quorum/calls/leader_calls.h"
+#include "quorum/calls/write_session.h"
+
+namespace quorate::quorum {
+
+// The request and the result of CallKind::kPropose. The proposal has an id.
+std::string EncodeProposeCall(const Proposal& proposal);
+std::optional<Proposal> DecodeProposeCall(absl::string_view bytes);
+SideResult EncodeProposeResult(const absl::StatusOr<Proposed>& proposed);
+
+class Writes {
+ public:
+  Writes(EngineContext& context, LeaderCaller& caller) : context_(context), caller_(caller) {}
+
+  void Add(Proposal proposal, ProposalDone done);
+  [[nodiscard]] bool IsDue() const { return session_.IsGathering() && session_.HasNext(caller_.WouldWait()); }
+  // One step consists of these three. Complete runs the callbacks.
+  void NoteApplied(Offset applied_end);
+  void Send(bool would_wait);
+  void Complete();
+  // Call it after LeaderCaller::FailAll.
+  void FailAll(const absl::Status& why);
+  [[nodiscard]] bool empty() const { return count_ == 0; }
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+  [[nodiscard]] Instant NextDeadline() const;
+
+ private:
+  absl::Status Admit(const Proposal& proposal, size_t* bytes) const;
+  void OnResult(uint64_t ticket, absl::StatusOr<Proposed> result);
+
+  EngineContext& context_;
+  LeaderCaller& caller_;
+
+  WriteSession session_{WriteSession::Caller::kMember};
+  size_t count_ = 0;
+  size_t bytes_ = 0;
+  Offset applied_end_;
+  std::map<std::pair<Offset, uint64_t>, Proposed> unapplied_;  // by base offset and ticket
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_CALLS_WRITES_H_

@@ -1,0 +1,70 @@
+// File: quorum/comparison/digest_orders.h
+//
+// The comparisons for which this member is to take a digest (comparisons.h). The strand places an order, and the apply
+// thread fills it at the order's mark in the log. A mark without an order, as after a restart, costs nothing.
+//
+// Thread-safe.
+#ifndef QUORATE_QUORUM_COMPARISON_DIGEST_ORDERS_H_
+#define QUORATE_QUORUM_COMPARISON_DIGEST_ORDERS_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <list>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "base/mutex.h"
+#include "quorate/client_session.h"
+
+namespace quorate::quorum {
+
+// A mark is a proposal of this session, with its comparison's token as the sequence. No such session can exist, so
+// every release skips the proposal.
+inline constexpr SessionId kDigestMarkSession{Epoch(), kNoOffset};
+
+struct TakenDigest {
+  Offset offset;
+  absl::StatusOr<std::string> digest;
+};
+
+class DigestOrders {
+ public:
+  // Places the order unless it exists. Returns its digest once that is taken.
+  std::optional<TakenDigest> Place(uint64_t token) {
+    const MutexLock lock(mutex_);
+    if (const auto found = std::ranges::find(orders_, token, &Order::token); found != orders_.end())
+      return found->taken;
+    if (orders_.size() == kOrdersMax) orders_.pop_front();
+    orders_.push_back({token, std::nullopt});
+    return std::nullopt;
+  }
+
+  bool IsOpen(uint64_t token) {
+    const MutexLock lock(mutex_);
+    const auto found = std::ranges::find(orders_, token, &Order::token);
+    return found != orders_.end() && !found->taken.has_value();
+  }
+
+  void Fill(uint64_t token, TakenDigest taken) {
+    const MutexLock lock(mutex_);
+    const auto found = std::ranges::find(orders_, token, &Order::token);
+    if (found != orders_.end()) found->taken = std::move(taken);
+  }
+
+ private:
+  static constexpr size_t kOrdersMax = 64;
+
+  struct Order {
+    uint64_t token;
+    std::optional<TakenDigest> taken;
+  };
+
+  Mutex mutex_;
+  std::list<Order> orders_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_COMPARISON_DIGEST_ORDERS_H_

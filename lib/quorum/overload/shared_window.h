@@ -1,0 +1,83 @@
+// File: quorum/overload/shared_window.h
+//
+// The window for the sum of a host's leaders (M-175). A group's own window always admits one proposal, and a thousand
+// of those can keep the host's threads busy for longer than any caller waits.
+//
+// A batch that takes much longer than the others waits for something that only its group needs, such as a hung state
+// machine or a majority. It is *written off*: it no longer counts, so that it holds no other group up.
+//
+// Thread-safe.
+#ifndef QUORATE_QUORUM_OVERLOAD_SHARED_WINDOW_H_
+#define QUORATE_QUORUM_OVERLOAD_SHARED_WINDOW_H_
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <utility>
+
+#include "base/mutex.h"
+#include "quorum/overload/window.h"
+
+namespace quorate::quorum {
+
+class SharedWindow {
+ public:
+  struct Ticket {
+    uint64_t number = 0;
+    Window::Trip trip = {};
+  };
+  struct Level {
+    Workload open;
+    Workload limit;
+    double lasting = 0;  // as in Window
+    [[nodiscard]] Workload room() const { return limit - open; }
+  };
+
+  // `on_room` runs after each finished batch, and after a pause.
+  explicit SharedWindow(std::function<void()> on_room) : on_room_(std::move(on_room)) {}
+
+  // A ticket that is never finished is written off.
+  Ticket Append(Instant now, Workload batch, absl::Duration timeout);
+  void Commit(Instant now, Ticket& ticket);
+  void Finish(Instant now, Ticket& ticket);
+  Level Measure(Instant now);
+
+  // Counts the groups with unfinished batches. For a few, their own windows suffice.
+  void AddGroups(int groups) { groups_.fetch_add(groups, std::memory_order_relaxed); }
+  [[nodiscard]] bool has_many_groups() const { return groups_.load(std::memory_order_relaxed) >= kManyGroups; }
+
+  // The host's heartbeat asks whether a leader has been overloaded since the last one, and decides about a pause
+  // (multiraft/overload/common_pause.h). A paused window has no room.
+  void NoteOverload() { is_overloaded_.store(true, std::memory_order_relaxed); }
+  bool TakeOverload() { return is_overloaded_.exchange(false, std::memory_order_relaxed); }
+  void SetPaused(bool is_paused);
+  [[nodiscard]] bool is_paused() const { return is_paused_; }
+  // For CoreConfig.
+  void SetSharedLag(absl::Duration lag) { shared_lag_ms_ = absl::ToInt64Milliseconds(lag); }
+  [[nodiscard]] absl::Duration shared_lag() const { return absl::Milliseconds(shared_lag_ms_.load()); }
+
+ private:
+  static constexpr int kManyGroups = 8;
+  struct Counted {
+    Instant since;
+    Workload batch;  // zero once it is finished
+  };
+
+  void WriteOff(Instant now) QUORATE_REQUIRES(mutex_);
+
+  const std::function<void()> on_room_;
+  std::atomic<int> groups_{0};
+  std::atomic<bool> is_overloaded_{false};
+  std::atomic<bool> is_paused_{false};
+  std::atomic<int64_t> shared_lag_ms_{0};
+  Mutex mutex_;
+  Window window_ QUORATE_GUARDED_BY(mutex_){1.0 / 32};
+  std::deque<Counted> counted_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t first_number_ QUORATE_GUARDED_BY(mutex_) = 0;
+  Workload open_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_OVERLOAD_SHARED_WINDOW_H_

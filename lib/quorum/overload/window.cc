@@ -1,0 +1,89 @@
+#include "quorum/overload/window.h"
+
+#include <algorithm>
+
+namespace quorate::quorum {
+namespace {
+
+constexpr double kWindowSeconds = 1;
+constexpr Workload kColdWindow = {32, 256 << 10};
+// The next records may cost more than the last, so the window exceeds what it has carried by this factor at most.
+constexpr int64_t kWindowGrowth = 8;
+// A round trip or a database's commit takes as long for a small batch. The window must span several, or it can't grow.
+constexpr double kFixedCostsPerWindow = 3;
+// If records are so much cheaper together than alone, the cost is per call, and the window spans twice as many calls.
+constexpr double kSavingOfBatches = 4;
+constexpr int64_t kFewBytes = 16 << 10;
+constexpr absl::Duration kPaceMemory = absl::Seconds(5);
+
+double SecondsBetween(Instant from, Instant to) {
+  return static_cast<double>(std::max<int64_t>(to.nanos() - from.nanos(), 1)) * 1e-9;
+}
+
+}  // namespace
+
+void Window::RecentPeak::Note(Instant now, int64_t sample) {
+  if (sample >= value || now - at > kPaceMemory) *this = {sample, now};
+}
+
+Window::Trip Window::Append(Instant now, Workload batch) const {
+  return {.left = batch, .appended_at = now, .finished_at_append = finished_, .took_before = pace_.took};
+}
+
+void Window::Commit(Instant now, Trip& trip) const {
+  trip.committed_at = now;
+  trip.records_at_commit = finished_.records;
+}
+
+void Window::Advance(Trip& trip, Workload part) {
+  trip.left = trip.left - part;
+  finished_ = finished_ + part;
+}
+
+void Window::Finish(Instant now, Trip& trip) {
+  const bool has_records = trip.left.records > 0;
+  Advance(trip, trip.left);
+  if (!has_records) return;
+  finished_at_ = now;
+  const Workload carried = finished_ - trip.finished_at_append;
+  const int64_t records = finished_.records - trip.records_at_commit;
+  const double applying = SecondsBetween(trip.committed_at, now);
+  const double took = SecondsBetween(trip.appended_at, now);
+  const auto blend = [weight = pace_.took == 0 ? 1 : weight_](double& mean, double sample) {
+    mean = (1 - weight) * mean + weight * sample;
+  };
+  blend(pace_.records, static_cast<double>(records));
+  blend(pace_.applying, applying);
+  blend(pace_.bytes, static_cast<double>(carried.bytes));
+  blend(pace_.took, took);
+  // A stall can't have delayed both this batch and one that was finished before its append.
+  pace_.lasting = std::min(pace_.took, trip.took_before);
+  pace_.lone_record = records == 1 ? applying : std::min(pace_.lone_record, applying);
+  pace_.few_bytes = carried.bytes <= kFewBytes ? took : std::min(pace_.few_bytes, took);
+  pace_.most_records.Note(now, carried.records);
+  pace_.most_bytes.Note(now, carried.bytes);
+}
+
+void Window::ForgetIfIdle(Instant now) {
+  if (now - finished_at_ > kPaceMemory) pace_ = {};
+}
+
+Workload Window::Limit(bool fits_timeouts) const {
+  if (pace_.took == 0) return kColdWindow;
+  const double timeout = static_cast<double>(timeout_ns_.value) * 1e-9;
+  const auto span = [&](double fixed_cost) {
+    return std::max(fits_timeouts ? std::min(kWindowSeconds, timeout / 4) : kWindowSeconds,
+                    std::min(kFixedCostsPerWindow * fixed_cost, timeout / 2));
+  };
+  const auto bounded = [](double amount, int64_t least, int64_t most) {
+    return static_cast<int64_t>(std::clamp(amount + 0.5, static_cast<double>(least), static_cast<double>(most)));
+  };
+  const double committing = pace_.took - pace_.applying;
+  const bool costs_per_call = pace_.records * pace_.lone_record > kSavingOfBatches * pace_.applying;
+  return {bounded((span((costs_per_call ? 2 : 1) * pace_.lone_record) + committing) * pace_.records / pace_.applying, 1,
+                  kColdWindow.records + kWindowGrowth * pace_.most_records.value),
+          bounded(span(pace_.few_bytes) * pace_.bytes / pace_.took, kColdWindow.bytes,
+                  kColdWindow.bytes + kWindowGrowth * pace_.most_bytes.value)};
+}
+
+}  // namespace quorate::quorum

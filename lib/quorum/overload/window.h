@@ -1,0 +1,93 @@
+// File: quorum/overload/window.h
+//
+// Measures how fast appended batches are finished, and says how much may be unfinished at a time: about a second's
+// work. A batch is finished when the leader has applied it. docs/internals/overload.md has the reasoning.
+//
+// Each batch gives a sample of the pace: all that was finished while it was under way, divided by that time. Records
+// cost time in the state machine, so their sample begins at the commit, and a long link doesn't count against them.
+// Bytes also cost time on disks and links, so theirs begins at the append.
+//
+// Pure, and not thread-safe.
+#ifndef QUORATE_QUORUM_OVERLOAD_WINDOW_H_
+#define QUORATE_QUORUM_OVERLOAD_WINDOW_H_
+
+#include <cstdint>
+
+#include "absl/time/time.h"
+#include "quorate/environment.h"
+
+namespace quorate::quorum {
+
+struct Workload {
+  int64_t records = 0;
+  int64_t bytes = 0;
+
+  static constexpr Workload Unlimited() { return {INT64_MAX, INT64_MAX}; }
+  friend Workload operator+(Workload a, Workload b) { return {a.records + b.records, a.bytes + b.bytes}; }
+  friend Workload operator-(Workload a, Workload b) { return {a.records - b.records, a.bytes - b.bytes}; }
+  [[nodiscard]] bool is_positive() const { return records > 0 && bytes > 0; }
+  [[nodiscard]] bool IsWithinHalfOf(Workload whole) const {
+    return records <= whole.records / 2 && bytes <= whole.bytes / 2;
+  }
+};
+
+class Window {
+ public:
+  // One batch on its way.
+  struct Trip {
+    Workload left = {};
+    Instant appended_at = {};
+    Instant committed_at = Instant::Infinite();
+    Workload finished_at_append = {};
+    int64_t records_at_commit = 0;
+    double took_before = 0;
+  };
+
+  // `weight` is the newest sample's part in the pace. Batches that finish in order need no averaging.
+  explicit Window(double weight) : weight_(weight) {}
+
+  void NoteTimeout(Instant now, absl::Duration timeout) { timeout_ns_.Note(now, absl::ToInt64Nanoseconds(timeout)); }
+  [[nodiscard]] Trip Append(Instant now, Workload batch) const;
+  void Commit(Instant now, Trip& trip) const;
+  void Advance(Trip& trip, Workload part);
+  void Finish(Instant now, Trip& trip);
+  // Call it while nothing is unfinished. An old pace says nothing about the next records.
+  void ForgetIfIdle(Instant now);
+
+  // With `fits_timeouts`, callers with short timeouts get less than a second's work.
+  [[nodiscard]] Workload Limit(bool fits_timeouts) const;
+  // From the append to the finish, in seconds. `lasting` leaves a single stall out.
+  [[nodiscard]] double took() const { return pace_.took; }
+  [[nodiscard]] double lasting() const { return pace_.lasting; }
+  [[nodiscard]] Instant finished_at() const { return finished_at_; }
+  [[nodiscard]] absl::Duration longest_timeout() const { return absl::Nanoseconds(timeout_ns_.value); }
+
+ private:
+  struct RecentPeak {
+    void Note(Instant now, int64_t sample);
+    int64_t value = 0;
+    Instant at = {};
+  };
+  // Times are in seconds, because each batch would otherwise divide durations, which takes arithmetic of 128 bits.
+  struct Pace {
+    double records = 0;
+    double applying = 0;  // the time for `records`
+    double bytes = 0;
+    double took = 0;  // the time for `bytes`; 0 without a sample
+    double lasting = 0;
+    double lone_record = 0;  // the least of `applying` since a record was applied alone
+    double few_bytes = 0;    // the least of `took` since a small batch was under way alone
+    RecentPeak most_records = {};
+    RecentPeak most_bytes = {};
+  };
+
+  double weight_;
+  Pace pace_;
+  Workload finished_;
+  Instant finished_at_;
+  RecentPeak timeout_ns_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_OVERLOAD_WINDOW_H_

@@ -1,0 +1,42 @@
+// File: quorum/tenancy/host_intake.h
+//
+// Keeps what a follower takes from its leader within the budgets of its QuorumHost. A credit for each group can't do
+// that, because thousands of groups may use theirs at once.
+//
+// While the host's log takes no records, the first push is turned away, and the follower fetches with a credit of zero
+// until there is room. A download of a snapshot waits for its turn before it asks for the first piece. To Raft, both
+// are messages that are lost or late.
+//
+// Only for an engine with a tenancy. All calls must run on its strand (its serial executor).
+#ifndef QUORATE_QUORUM_TENANCY_HOST_INTAKE_H_
+#define QUORATE_QUORUM_TENANCY_HOST_INTAKE_H_
+
+#include <memory>
+
+#include "quorum/engine_context.h"
+
+namespace quorate::quorum {
+
+class HostIntake {
+ public:
+  explicit HostIntake(EngineContext& context) : context_(context) {}
+
+  // Whether the core may see the message.
+  bool Admits(const Message& message);
+  // Takes the request for a piece out of the effects, and adds it to later ones.
+  void QueueDownload(raft::Effects& effects);
+
+ private:
+  void EndDownloadIfIdle();
+
+  EngineContext& context_;
+  std::unique_ptr<Message> request_;
+  Epoch epoch_;  // of the last request
+  Instant moved_at_;
+  bool downloads_ = false;  // a request has left in the present turn
+  bool watches_idleness_ = false;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_TENANCY_HOST_INTAKE_H_

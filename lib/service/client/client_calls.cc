@@ -1,0 +1,45 @@
+// The calls of ProposalClient that are the same with and without a topic, and the defaults of the others.
+#include <string>
+#include <utility>
+
+#include "quorate/blocking.h"
+#include "quorate/proposal_client.h"
+#include "service/client/call_errors.h"
+
+namespace quorate {
+namespace {
+
+template <typename Begin>
+absl::StatusOr<std::string> AwaitClientWrite(Begin begin) {
+  if (service::client_callback_depth == 0) return Await<absl::StatusOr<std::string>>(std::move(begin));
+  return MakeError(
+      Reason::kRefused, Outcome::kNotApplied,
+      "a blocking call inside a callback would wait for its own thread; use the form that takes a callback");
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ProposalClient::Write(std::string record, const WriteOptions& options) {
+  return AwaitClientWrite([&](WriteDone done) { Write(std::move(record), options, std::move(done)); });
+}
+
+absl::StatusOr<std::string> ProposalClient::WriteByKey(absl::string_view key, std::string record,
+                                                       const WriteOptions& options) {
+  return AwaitClientWrite([&](WriteDone done) { WriteByKey(key, std::move(record), options, std::move(done)); });
+}
+
+void ProposalClient::Write(std::string /*record*/, const WriteOptions& /*options*/, WriteDone done) {
+  if (done) service::CallBack(done, absl::UnimplementedError("this subclass of ProposalClient lacks Write"));
+}
+
+void ProposalClient::WriteByKey(absl::string_view /*key*/, std::string /*record*/, const WriteOptions& /*options*/,
+                                WriteDone done) {
+  if (done) service::CallBack(done, service::KeyWithoutTopic());
+}
+
+void ProposalClient::ReadByKey(absl::string_view /*key*/, absl::string_view /*query*/, absl::Duration /*timeout*/,
+                               absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>) &&> done) {
+  if (done) service::CallBack(done, service::KeyWithoutTopic());
+}
+
+}  // namespace quorate

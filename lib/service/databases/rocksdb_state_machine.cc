@@ -1,0 +1,373 @@
+#include "quorate/rocksdb_state_machine.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/utilities/checkpoint.h>
+#include <rocksdb/utilities/write_batch_with_index.h>
+
+#include <atomic>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "base/crc64.h"
+#include "base/little_endian.h"
+#include "base/mutex.h"
+#include "quorate/system.h"
+#include "quorum/apply/local_call.h"
+#include "service/databases/rocksdb_folder.h"
+
+namespace quorate {
+namespace {
+
+using rocks::FromRocks;
+using RocksVisit = absl::FunctionRef<bool(absl::string_view, absl::string_view)>;
+
+constexpr char kRocksDefault[] = "default";
+
+// RocksDB replays a write-ahead log even if the one before it is missing, or has lost its end. The note then stands for
+// records that the data lack. So the commits form a chain beside the note: each adds a key with its number, and deletes
+// its predecessor's. A gap leaves two numbers, or one without the key that the first commit adds.
+constexpr char kRocksChainStart[] = "chain";
+constexpr char kRocksChainLink[] = "commit ";
+
+absl::Status RefuseLocalWrite() { return absl::InternalError("RocksDB: only ApplyRecord and LoadSnapshot may write"); }
+absl::Status RocksIsNotOpen() { return absl::InternalError("RocksDB: the database isn't open"); }
+
+rocksdb::Slice SliceOf(absl::string_view bytes) { return {bytes.empty() ? "" : bytes.data(), bytes.size()}; }
+absl::string_view ViewOfSlice(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
+
+struct RocksChain {
+  std::string note;
+  uint64_t commits = 0;
+  bool has_gap = false;
+};
+
+rocksdb::Status ReadRocksChain(const rocks::OpenFolder& folder, RocksChain* chain) {
+  rocksdb::ReadOptions once;
+  once.total_order_seek = true;
+  once.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> at(folder.db->NewIterator(once, folder.families.at(rocks::kNote)));
+  int starts = 0;
+  int links = 0;
+  for (at->SeekToFirst(); at->Valid(); at->Next()) {
+    absl::string_view key = ViewOfSlice(at->key());
+    if (key == rocks::kNote) chain->note = at->value().ToString();
+    if (key == kRocksChainStart) ++starts;
+    if (absl::ConsumePrefix(&key, kRocksChainLink) && absl::SimpleAtoi(key, &chain->commits)) ++links;
+  }
+  chain->has_gap = links != starts;
+  return at->status();
+}
+
+bool HasGapInRocksChain(const rocks::OpenFolder& folder) {
+  RocksChain chain;
+  return ReadRocksChain(folder, &chain).ok() && chain.has_gap;
+}
+
+rocks::Settings SafeRocksSettings(const rocksdb::Options& given,
+                                  const std::vector<rocksdb::ColumnFamilyDescriptor>& families) {
+  rocks::Settings settings{rocksdb::DBOptions(given), {{kRocksDefault, rocksdb::ColumnFamilyOptions(given)}}};
+  for (const rocksdb::ColumnFamilyDescriptor& family : families) settings.families[family.name] = family.options;
+  // The application's compaction filter or TTL must not apply to the note.
+  rocksdb::ColumnFamilyOptions& for_note = settings.families[rocks::kNote] = rocksdb::ColumnFamilyOptions();
+  for_note.write_buffer_size = given.write_buffer_size;
+  // The note flushes whenever the data do, so it must not stall writes before they would.
+  for_note.max_write_buffer_number = given.max_write_buffer_number;
+  for_note.level0_slowdown_writes_trigger = given.level0_slowdown_writes_trigger;
+  for_note.level0_stop_writes_trigger = given.level0_stop_writes_trigger;
+
+  rocksdb::DBOptions& options = settings.database;
+  options.create_if_missing = options.create_missing_column_families = true;
+  options.error_if_exists = false;
+  // Each write-ahead log would take 70 MiB at once, which is more than the disk's reserve.
+  options.allow_fallocate = false;
+  // The tables alone then show one commit, with its note. RocksDB can't combine that with pipelined writes.
+  options.atomic_flush = true;
+  options.enable_pipelined_write = options.avoid_flush_during_recovery = false;
+  // Other kinds of recovery pass over damaged commits or tables, or refuse the torn end that a crash leaves.
+  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+  options.paranoid_checks = true;
+  options.best_efforts_recovery = false;
+  // RocksDB can't sync a mapped log, and a recycled one may be a checkpoint's hard link.
+  options.allow_mmap_writes = false;
+  options.recycle_log_file_num = 0;
+  return settings;
+}
+
+uint64_t ExtendRocksDigest(uint64_t digest, absl::string_view bytes) {
+  std::string size;
+  AppendLittleEndian(static_cast<uint64_t>(bytes.size()), &size);
+  return ExtendCrc64(ExtendCrc64(digest, size), bytes);
+}
+
+}  // namespace
+
+struct RocksDbStateMachine::State {
+  explicit State(rocks::Settings given)
+      : settings(std::move(given)), batch(settings.families.at(kRocksDefault).comparator, 0, /*overwrite_key=*/true) {}
+
+  void Replace(std::unique_ptr<rocks::OpenFolder> opened) {
+    const MutexLock lock(mutex);
+    batch.Clear();
+    folder = std::move(opened);
+    is_damaged = std::make_shared<std::atomic<bool>>(false);
+  }
+
+  absl::Status NoteFault(const rocksdb::Status& status) {
+    if (status.IsCorruption()) *is_damaged = true;
+    if (status.IsCorruption() || status.IsIOError()) fault = FromRocks(status);
+    return FromRocks(status);
+  }
+
+  // Null for a family that doesn't exist.
+  [[nodiscard]] absl::StatusOr<rocksdb::ColumnFamilyHandle*> Find(absl::string_view name) const {
+    if (folder == nullptr) return RocksIsNotOpen();
+    if (name == rocks::kNote) return absl::InvalidArgumentError("RocksDB: the family quorate_note is the library's");
+    const auto found = folder->families.find(name);
+    return found == folder->families.end() ? nullptr : found->second;
+  }
+
+  // Release 0.5 opens no database with a further family, so none exists before the log has put a key into it.
+  absl::StatusOr<rocksdb::ColumnFamilyHandle*> FindOrCreate(absl::string_view name) {
+    absl::StatusOr<rocksdb::ColumnFamilyHandle*> family = Find(name);
+    if (!family.ok() || *family != nullptr) return family;
+    const auto given = settings.families.find(name);
+    const rocksdb::Status made = folder->db->CreateColumnFamily(
+        given == settings.families.end() ? rocksdb::ColumnFamilyOptions() : given->second, std::string(name), &*family);
+    if (*family != nullptr) folder->families.emplace(std::string(name), *family);
+    if (!made.ok()) return fault = FromRocks(made);
+    return family;
+  }
+
+  absl::Status Scan(rocksdb::ColumnFamilyHandle* family, absl::string_view first, bool caches, RocksVisit visit) {
+    rocksdb::ReadOptions in_order;
+    in_order.total_order_seek = true;
+    in_order.fill_cache = caches;
+    const std::unique_ptr<rocksdb::Iterator> at(
+        batch.NewIteratorWithBase(family, folder->db->NewIterator(in_order, family)));
+    first.empty() ? at->SeekToFirst() : at->Seek(SliceOf(first));
+    while (at->Valid() && visit(ViewOfSlice(at->key()), ViewOfSlice(at->value()))) at->Next();
+    return NoteFault(at->status());
+  }
+
+  absl::Status ReadNoteAndChain() {
+    RocksChain chain;
+    absl::Status read = NoteFault(ReadRocksChain(*folder, &chain));
+    note = std::move(chain.note);
+    commits = chain.commits;
+    if (!read.ok() || !chain.has_gap) return read;
+    return absl::DataLossError(absl::StrCat("RocksDB: ", folder->db->GetName(),
+                                            " lacks commits before its last one, because a write-ahead log was lost "
+                                            "or cut. Move the folder away, so that this member gets a new database"));
+  }
+
+  const rocks::Settings settings;
+  Mutex mutex;  // keeps `folder` alive for MemoryBytes
+  std::unique_ptr<rocks::OpenFolder> folder;
+  rocksdb::WriteBatchWithIndex batch;
+  std::string note;      // of the last commit
+  uint64_t commits = 0;  // the last number in the chain
+  absl::Status fault;    // an error of this machine during the present record
+  // Each Open makes a new one, because a checkpoint's check may end after its database was replaced.
+  std::shared_ptr<std::atomic<bool>> is_damaged;
+  std::unique_ptr<Executor> checker;  // null until the first checkpoint
+};
+
+RocksDbStateMachine::RocksDbStateMachine(const std::string& directory)
+    : RocksDbStateMachine(directory, rocksdb::Options()) {}
+
+RocksDbStateMachine::RocksDbStateMachine(const std::string& directory, const rocksdb::Options& options)
+    : RocksDbStateMachine(directory, options, {}) {}
+
+RocksDbStateMachine::RocksDbStateMachine(const std::string& directory, const rocksdb::Options& options,
+                                         const std::vector<rocksdb::ColumnFamilyDescriptor>& families)
+    : directory_(PosixFileSystem()->AbsolutePath(directory).value_or(directory)),
+      state_(std::make_unique<State>(SafeRocksSettings(options, families))) {}
+
+RocksDbStateMachine::~RocksDbStateMachine() { state_->Replace(nullptr); }
+
+rocksdb::DB* RocksDbStateMachine::db() const { return state_->folder == nullptr ? nullptr : state_->folder->db.get(); }
+
+rocksdb::ColumnFamilyHandle* RocksDbStateMachine::column_family(absl::string_view name) const {
+  return state_->Find(name).value_or(nullptr);
+}
+
+// ---- Reading and writing ----
+
+absl::StatusOr<std::optional<std::string>> RocksDbStateMachine::Get(absl::string_view key) {
+  return GetIn(kRocksDefault, key);
+}
+
+absl::Status RocksDbStateMachine::Scan(absl::string_view first, RocksVisit visit) {
+  return ScanIn(kRocksDefault, first, visit);
+}
+
+absl::Status RocksDbStateMachine::Put(absl::string_view key, absl::string_view value) {
+  return PutIn(kRocksDefault, key, value);
+}
+
+absl::Status RocksDbStateMachine::Delete(absl::string_view key) { return DeleteIn(kRocksDefault, key); }
+
+absl::StatusOr<std::optional<std::string>> RocksDbStateMachine::GetIn(absl::string_view family, absl::string_view key) {
+  const absl::StatusOr<rocksdb::ColumnFamilyHandle*> handle = state_->Find(family);
+  if (!handle.ok()) return handle.status();
+  if (*handle == nullptr) return std::optional<std::string>();
+  std::string value;
+  const rocksdb::Status read =
+      state_->batch.GetFromBatchAndDB(db(), rocksdb::ReadOptions(), *handle, SliceOf(key), &value);
+  if (read.IsNotFound()) return std::optional<std::string>();
+  if (!read.ok()) return state_->NoteFault(read);
+  return std::make_optional(std::move(value));
+}
+
+absl::Status RocksDbStateMachine::ScanIn(absl::string_view family, absl::string_view first, RocksVisit visit) {
+  const absl::StatusOr<rocksdb::ColumnFamilyHandle*> handle = state_->Find(family);
+  if (!handle.ok() || *handle == nullptr) return handle.status();
+  return state_->Scan(*handle, first, /*caches=*/true, visit);
+}
+
+absl::Status RocksDbStateMachine::PutIn(absl::string_view family, absl::string_view key, absl::string_view value) {
+  if (quorum::LocalCall::RunsFor(this)) return RefuseLocalWrite();
+  const absl::StatusOr<rocksdb::ColumnFamilyHandle*> handle = state_->FindOrCreate(family);
+  if (!handle.ok()) return handle.status();
+  return FromRocks(state_->batch.Put(*handle, SliceOf(key), SliceOf(value)));
+}
+
+absl::Status RocksDbStateMachine::DeleteIn(absl::string_view family, absl::string_view key) {
+  if (quorum::LocalCall::RunsFor(this)) return RefuseLocalWrite();
+  const absl::StatusOr<rocksdb::ColumnFamilyHandle*> handle = state_->Find(family);
+  if (!handle.ok() || *handle == nullptr) return handle.status();
+  return FromRocks(state_->batch.Delete(*handle, SliceOf(key)));
+}
+
+// Members of different releases compare this value, so it is part of the format. An empty family adds nothing, because
+// a crash or a refusal can leave one behind.
+absl::StatusOr<std::string> RocksDbStateMachine::DigestForComparison() {
+  if (db() == nullptr) return RocksIsNotOpen();
+  uint64_t digest = 0;
+  for (const auto& family : state_->folder->families) {
+    if (family.first == rocks::kNote) continue;
+    const rocksdb::Options options = db()->GetOptions(family.second);
+    if (options.compaction_filter != nullptr || options.compaction_filter_factory != nullptr ||
+        options.compaction_style == rocksdb::kCompactionStyleFIFO) {
+      return absl::UnimplementedError(absl::StrCat("RocksDB: compactions change the data of the family ", family.first,
+                                                   " at another time on each member, so override DigestForComparison"));
+    }
+    const auto add = [&](absl::string_view key, absl::string_view value) {
+      digest = ExtendRocksDigest(ExtendRocksDigest(ExtendRocksDigest(digest, family.first), key), value);
+      return true;
+    };
+    if (absl::Status read = state_->Scan(family.second, "", /*caches=*/false, add); !read.ok()) return read;
+  }
+  return absl::StrCat(absl::Hex(digest, absl::kZeroPad16));
+}
+
+uint64_t RocksDbStateMachine::MemoryBytes() const {
+  const MutexLock lock(state_->mutex);
+  if (db() == nullptr) return 0;
+  uint64_t memtables = 0;
+  uint64_t readers = 0;
+  uint64_t cache = 0;
+  db()->GetAggregatedIntProperty("rocksdb.size-all-mem-tables", &memtables);
+  db()->GetAggregatedIntProperty("rocksdb.estimate-table-readers-mem", &readers);
+  db()->GetIntProperty("rocksdb.block-cache-usage", &cache);
+  return memtables + readers + cache;
+}
+
+// ---- The node's calls ----
+
+absl::StatusOr<OpenedDatabase> RocksDbStateMachine::Open() {
+  state_->Replace(nullptr);
+  absl::StatusOr<std::unique_ptr<rocks::OpenFolder>> opened =
+      rocks::OpenLiveFolder(state_->settings, directory_, HasGapInRocksChain);
+  if (!opened.ok()) return opened.status();
+  state_->Replace(*std::move(opened));
+  absl::Status status = state_->ReadNoteAndChain();
+  OpenedDatabase found{state_->note};
+  const auto note_data = [&found](absl::string_view, absl::string_view) {
+    found.has_data = true;
+    return false;
+  };
+  for (const auto& [name, family] : state_->folder->families) {
+    if (status.ok() && name != rocks::kNote) status = state_->Scan(family, "", /*caches=*/false, note_data);
+  }
+  if (!status.ok()) return status;
+  return found;
+}
+
+absl::Status RocksDbStateMachine::Apply(absl::Span<const CommittedRecord> records) {
+  for (const CommittedRecord& record : records) {
+    state_->fault = absl::OkStatus();
+    state_->batch.SetSavePoint();
+    const uint32_t writes = state_->batch.GetWriteBatch()->Count();
+    absl::Status status = ApplyRecord(record);
+    // The other members haven't met this error, so whatever the record has made of it differs from their state.
+    status.Update(state_->fault);
+    const bool is_refused = record.refusal != nullptr && !record.refusal->ok();
+    // A rollback rebuilds the whole batch's index, and most refusals come before any write.
+    const bool undoes = is_refused && state_->batch.GetWriteBatch()->Count() != writes;
+    status.Update(FromRocks(undoes ? state_->batch.RollbackToSavePoint() : state_->batch.PopSavePoint()));
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RocksDbStateMachine::Commit(absl::string_view note) {
+  if (db() == nullptr) return RocksIsNotOpen();
+  rocksdb::ColumnFamilyHandle* const family = state_->folder->families.at(rocks::kNote);
+  rocksdb::WriteBatch& batch = *state_->batch.GetWriteBatch();
+  rocksdb::Status status = state_->commits == 0
+                               ? batch.Put(family, kRocksChainStart, "")
+                               : batch.SingleDelete(family, absl::StrCat(kRocksChainLink, state_->commits));
+  if (status.ok()) status = batch.Put(family, absl::StrCat(kRocksChainLink, state_->commits + 1), "");
+  if (status.ok()) status = batch.Put(family, rocks::kNote, SliceOf(note));
+  if (status.ok()) status = db()->Write(rocksdb::WriteOptions(), &batch);
+  state_->batch.Clear();
+  if (!status.ok()) return state_->NoteFault(status);
+  ++state_->commits;
+  state_->note.assign(note.begin(), note.end());
+  return absl::OkStatus();
+}
+
+absl::Status RocksDbStateMachine::Sync() {
+  if (db() == nullptr) return RocksIsNotOpen();
+  if (absl::Status whole = rocks::CheckFilesExist(*db()); !whole.ok()) return whole;
+  const rocksdb::Status synced = db()->FlushWAL(/*sync=*/true);
+  std::unique_ptr<rocksdb::LogFile> log;
+  if (!synced.ok() || db()->GetCurrentWalFile(&log).ok()) return FromRocks(synced);
+  // Somebody has removed the write-ahead log, so only tables can make its commits durable.
+  std::vector<rocksdb::ColumnFamilyHandle*> all;
+  for (const auto& [name, family] : state_->folder->families) all.push_back(family);
+  return FromRocks(db()->Flush(rocksdb::FlushOptions(), all));
+}
+
+absl::Status RocksDbStateMachine::ProbeDatabaseFiles() {
+  if (db() == nullptr) return RocksIsNotOpen();
+  if (!*state_->is_damaged) return rocks::CheckFilesExist(*db());
+  return absl::DataLossError(absl::StrCat("RocksDB: the database in ", directory_, " is damaged"));
+}
+
+void RocksDbStateMachine::Checkpoint(const std::string& directory, Done done) {
+  if (db() == nullptr) return std::move(done)(RocksIsNotOpen());
+  rocksdb::Checkpoint* made = nullptr;
+  rocksdb::Status status = rocksdb::Checkpoint::Create(db(), &made);
+  const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
+  if (status.ok()) status = db()->GetEnv()->DeleteDir(directory);  // RocksDB insists on creating it
+  if (status.ok()) status = checkpoint->CreateCheckpoint(directory);
+  if (!status.ok()) return std::move(done)(state_->NoteFault(status));
+  if (state_->checker == nullptr) state_->checker = ThreadExecutorFactory()->MakeSerial("quorate-rocksdb");
+  state_->checker->Post([&settings = state_->settings, is_damaged = state_->is_damaged, note = state_->note, directory,
+                         done = std::move(done)]() mutable {
+    absl::Status verified = rocks::VerifyCheckpoint(settings, directory, note);
+    if (absl::IsDataLoss(verified)) *is_damaged = true;
+    std::move(done)(std::move(verified));
+  });
+}
+
+absl::Status RocksDbStateMachine::Install(const std::string& directory) {
+  return rocks::InstallFolder(directory, directory_);
+}
+
+}  // namespace quorate

@@ -1,0 +1,69 @@
+// File: service/databases/sqlite/files.h
+//
+// One member's database files: their lock, the connection, the write-ahead log, free space, and copies.
+//
+// Only the apply thread calls it. A checkpoint is copied on a thread of its own, through another connection.
+#ifndef QUORATE_SERVICE_DATABASES_SQLITE_FILES_H_
+#define QUORATE_SERVICE_DATABASES_SQLITE_FILES_H_
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "quorate/disk_state_machine.h"
+#include "quorate/environment.h"
+#include "quorate/file_system.h"
+#include "service/databases/sqlite/connection.h"
+
+namespace quorate::databases {
+
+class SqliteFiles {
+ public:
+  static absl::StatusOr<std::unique_ptr<SqliteFiles>> Open(const std::string& directory);
+
+  [[nodiscard]] sqlite3* db() const { return db_.get(); }
+
+  // A transaction can commit only during these two. A change that is stored without the note would be applied twice, or
+  // on this member alone.
+  absl::Status AllowCommits(absl::FunctionRef<absl::Status()> body);
+  // Also gives free pages back to the file system.
+  absl::Status Commit(absl::FunctionRef<absl::Status()> commit);
+
+  // Remembers it if the connection's last error says that the file is damaged.
+  void NoticeDamage();
+  // The application's Open may yet set wal_autocheckpoint, which removes the library's hook.
+  void ExpectPragmas() { watches_log_ = false; }
+
+  // As in DiskStateMachine.
+  absl::Status Sync();
+  void Checkpoint(const std::string& directory, DiskStateMachine::Done done);
+  absl::Status Install(const std::string& directory);
+  absl::Status Probe();
+
+ private:
+  absl::Status Lock();
+  absl::Status Connect();
+  absl::Status CheckExists();
+  void WatchLog();
+  bool WriteLogBack(int mode);
+  int64_t FreePages();
+  void Shrink(int steps);
+
+  std::string directory_;
+  std::unique_ptr<File> lock_;
+  bool may_commit_ = false;
+  bool watches_log_ = false;
+  int64_t log_pages_max_ = 0;
+  int64_t shrink_pages_ = 0;  // of one step; 0: this file can't shrink
+  bool should_shrink_ = false;
+  absl::Status failure_;  // of a write or a sync whose data may be lost
+  std::atomic<bool> is_damaged_{false};
+  SqliteConnection db_;
+  SqliteStatement count_free_pages_;
+  std::unique_ptr<Executor> copier_;  // null until the first checkpoint
+};
+
+}  // namespace quorate::databases
+
+#endif  // QUORATE_SERVICE_DATABASES_SQLITE_FILES_H_

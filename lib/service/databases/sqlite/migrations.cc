@@ -1,0 +1,160 @@
+#include "service/databases/sqlite/migrations.h"
+
+#include <cstdint>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "service/databases/sqlite/digest.h"
+
+namespace quorate::databases {
+namespace {
+
+// Whether a program with another SqliteOptions::set_up may have succeeded.
+bool LacksExtension(const absl::Status& refusal) {
+  for (const char* words :
+       {"no such function", "unknown function", "no such collation", "no such module", " tokenizer"}) {
+    if (absl::StrContains(refusal.message(), words)) return true;
+  }
+  return false;
+}
+
+bool EnforcesForeignKeys(absl::string_view text) { return !absl::StartsWith(text, kWithoutForeignKeys); }
+
+// Gives statements that use each view, and each trigger. With the parameter, also each foreign key's parent.
+constexpr char kStatementsOnAllNames[] = R"(
+    WITH triggered(name) AS (SELECT name FROM sqlite_schema WHERE type IN ('table', 'view')
+                             AND lower(name) IN (SELECT lower(tbl_name) FROM sqlite_schema WHERE type = 'trigger'))
+    SELECT printf('SELECT * FROM "%w"', name), 'the view ', name FROM sqlite_schema WHERE type = 'view'
+    UNION SELECT printf('INSERT INTO "%w" DEFAULT VALUES', name), 'a trigger on ', name FROM triggered
+    UNION SELECT printf('DELETE FROM "%w"', name), 'a trigger on ', name FROM triggered
+    UNION SELECT printf('UPDATE "%w" SET "%w" = NULL', t.name, c.name), 'a trigger on ', t.name
+          FROM triggered AS t, pragma_table_info(t.name) AS c
+    UNION SELECT printf('SELECT 1 FROM "%w"', k."table"), 'a foreign key of ', t.name
+          FROM sqlite_schema AS t, pragma_foreign_key_list(t.name) AS k WHERE ? AND t.type = 'table'
+    ORDER BY 1, 2, 3)";
+
+}  // namespace
+
+absl::Status SqliteMigrations::CheckProgramHas(int32_t number, absl::string_view text) const {
+  if (number > std::ssize(options_->migrations)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("SQLite: the quorum has migration ", number, ", which this program lacks: run a newer one"));
+  }
+  if (options_->migrations[number - 1] == text) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("SQLite: this program has edited migration ", number,
+                   ". Make the change in a new one, and keep the text that the quorum has applied: \"", text, "\""));
+}
+
+absl::Status SqliteMigrations::Load() {
+  applied_ = 0;
+  is_prepared_ = false;
+  absl::StatusOr<SqlRows> rows = QuerySqlite(db_, "SELECT 1 FROM sqlite_schema WHERE name = 'quorate_migrations'");
+  if (rows.ok() && !rows->empty()) rows = QuerySqlite(db_, "SELECT sql FROM quorate_migrations ORDER BY number");
+  if (!rows.ok()) return rows.status();
+  for (const SqlRow& row : *rows) {
+    if (absl::Status known = CheckProgramHas(applied_ + 1, row[0].text()); !known.ok()) return known;
+    ++applied_;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SqliteMigrations::SwitchForeignKeys(bool on) {
+  if (IsInTransaction(db_))
+    return absl::InternalError("SQLite: a migration needs a Commit before it, and one after it");
+  runner_->ForgetSchema();
+  return ExecSqlite(db_, absl::StrCat("PRAGMA foreign_keys = ", on ? "ON" : "OFF"));
+}
+
+absl::StatusOr<RecordRules> SqliteMigrations::PrepareForRecords() {
+  if (applied_ == 0) return options_->migrations.empty() ? RecordRules::kNone : RecordRules::kEarly;
+  if (!is_prepared_) {
+    const bool enforces = EnforcesForeignKeys(options_->migrations[applied_ - 1]);
+    if (absl::Status switched = SwitchForeignKeys(enforces); !switched.ok()) return switched;
+  }
+  is_prepared_ = true;
+  return RecordRules::kAll;
+}
+
+// Records rely on both facts: no foreign key is violated, and no table has used up its rowids.
+void SqliteMigrations::CheckResult(SqlScope& scope) {
+  const auto refuse_any = [&](const std::string& query, absl::string_view why) {
+    if (!scope.verdict().ok()) return;
+    const absl::StatusOr<SqlRows> rows = QuerySqlite(db_, query);
+    if (!rows.ok()) return runner_->Blame(scope);
+    if (!rows->empty()) scope.Refuse(why);
+  };
+  const absl::StatusOr<std::vector<SqliteTable>> tables = ListSqliteTables(db_);
+  if (!tables.ok()) return runner_->Blame(scope);
+  for (const SqliteTable& table : *tables) {
+    if (table.is_virtual) continue;
+    if (EnforcesForeignKeys(scope.data)) {
+      const SqliteStatement check =
+          PrepareSqlite(db_, absl::StrCat("PRAGMA main.foreign_key_check(", QuotedSqlName(table.name), ")").c_str());
+      const int code = check == nullptr ? SQLITE_ERROR : sqlite3_step(check.get());
+      if (code == SQLITE_ROW) return scope.Refuse("FOREIGN KEY constraint failed in the table " + table.name);
+      if (code != SQLITE_DONE) return runner_->Blame(scope);
+    }
+    if (!table.has_rowid) continue;
+    refuse_any(absl::StrCat("SELECT 1 FROM main.", QuotedSqlName(table.name), " WHERE ",
+                            table.name == "sqlite_sequence" ? "CAST(seq AS INTEGER)" : "_rowid_", " = ", INT64_MAX),
+               "the largest rowid is reserved, and is in the table " + table.name);
+  }
+}
+
+// SQLite lets a migration drop a table that others name. A record's statement could then not be prepared, and would
+// halt all members when it is too late for a rollback.
+void SqliteMigrations::CheckNames(SqlScope& scope) {
+  const absl::StatusOr<SqlRows> uses = QuerySqlite(db_, kStatementsOnAllNames, {EnforcesForeignKeys(scope.data)});
+  if (!uses.ok()) return runner_->Blame(scope);
+  for (const SqlRow& use : *uses) {
+    if (PrepareSqlite(db_, use[0].text().c_str()) != nullptr) continue;
+    // A view needn't have a trigger for each kind of write.
+    if (sqlite3_errmsg(db_) == absl::StrCat("cannot modify ", use[2].text(), " because it is a view")) continue;
+    scope.Refuse(absl::StrCat(use[1].text(), use[2].text(), " doesn't work: ", sqlite3_errmsg(db_)));
+    return runner_->Blame(scope);
+  }
+}
+
+absl::Status SqliteMigrations::Run(const LoggedMigration& migration) {
+  // A quorum that is founded on an existing database logs its migrations again.
+  if (migration.number <= applied_) return absl::OkStatus();
+  if (migration.number != applied_ + 1) {
+    return absl::InternalError(absl::StrCat("SQLite: migration ", migration.number, " follows migration ", applied_));
+  }
+  int had_foreign_keys = 0;
+  sqlite3_db_config(db_, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &had_foreign_keys);
+  is_prepared_ = false;
+  absl::Status status = SwitchForeignKeys(false);
+  if (status.ok()) status = transaction_->BeginForOthers();
+  if (status.ok()) {
+    status = ExecSqlite(db_, "CREATE TABLE IF NOT EXISTS quorate_migrations (number INTEGER PRIMARY KEY, sql TEXT)");
+  }
+  if (status.ok()) {
+    status = runner_->RunOwn("INSERT INTO quorate_migrations VALUES (?, ?)", {migration.number, migration.text});
+  }
+  if (!status.ok()) return status;
+
+  SqlScope scope{SqlScope::Kind::kMigration, migration.offset, migration.time, migration.text};
+  runner_->Within(scope, [&] { runner_->RunScript(std::string(migration.text), [](sqlite3_stmt*) {}); });
+  if (scope.verdict().ok()) CheckNames(scope);
+  if (scope.verdict().ok()) CheckResult(scope);
+  status = scope.fault;
+  // A program needn't have a migration that has failed everywhere.
+  const bool is_newer = migration.number > std::ssize(options_->migrations);
+  if (scope.refusal.ok() || (is_newer && LacksExtension(scope.refusal))) {
+    status.Update(CheckProgramHas(migration.number, migration.text));
+  }
+  if (status.ok() && scope.refusal.ok()) {
+    ++applied_;
+    return status;
+  }
+  status.Update(transaction_->RollBack());
+  status.Update(SwitchForeignKeys(had_foreign_keys != 0));
+  if (!status.ok()) return status;
+  if (migration.refusal == nullptr) return scope.refusal;
+  *migration.refusal = scope.refusal;
+  return status;
+}
+
+}  // namespace quorate::databases

@@ -1,0 +1,157 @@
+#include "service/databases/sqlite/permissions.h"
+
+#include <algorithm>
+
+#include "service/databases/sqlite/functions.h"
+#include "service/databases/sqlite/tokens.h"
+
+namespace quorate::databases {
+namespace {
+
+using SqlKind = SqlScope::Kind;
+
+template <typename... Parts>
+int DenySql(SqlScope& scope, const Parts&... what) {
+  const char* const place = scope.kind == SqlKind::kMigration ? "a migration"
+                            : scope.kind == SqlKind::kRead    ? "a read"
+                            : scope.kind == SqlKind::kRecord  ? "a record"
+                                                              : "a record before the first migration";
+  scope.Refuse(absl::StrCat(what..., " isn't allowed in ", place));
+  return SQLITE_DENY;
+}
+
+bool IsLibrarysTable(const char* name) { return IsSqlWord(name, {"quorate_note", "quorate_migrations"}); }
+
+bool IsMembersOwnTable(const char* name) {
+  return IsSqlWord(name, {"quorate_note", "dbstat", "sqlite_dbpage", "sqlite_memstat", "sqlite_stmt",
+                          "pragma_data_version", "pragma_page_size"});
+}
+
+// The modules for full text and R-trees ask for these.
+bool IsInnerPragma(const char* name) { return IsSqlWord(name, {"data_version", "page_size"}); }
+
+int AuthorizePragma(SqlScope& scope, const char* name, const char* value) {
+  if (scope.kind == SqlKind::kEarlyRecord) return DenySql(scope, "PRAGMA ", name);
+  if (IsSqlWord(name, {"user_version", "application_id", "table_info", "table_xinfo", "index_info", "index_xinfo",
+                       "foreign_key_list", "quick_check"}) ||
+      (IsInnerPragma(name) && value == nullptr)) {
+    return SQLITE_OK;
+  }
+  // The order of their rows depends on the connection's past.
+  const bool is_unordered = IsSqlWord(name, {"foreign_key_check", "integrity_check", "table_list", "index_list"});
+  if (is_unordered && scope.kind == SqlKind::kRead) return SQLITE_OK;
+  if (scope.kind == SqlKind::kMigration && scope.keyword == "pragma") {
+    // SQLite's recipe for changing a table has these. The library does their work.
+    if (is_unordered || IsSqlWord(name, {"foreign_keys", "defer_foreign_keys"})) return SQLITE_IGNORE;
+  }
+  return DenySql(scope, "PRAGMA ", name);
+}
+
+int AuthorizeRead(SqlScope& scope, const char* table, const char* column) {
+  if (scope.kind == SqlKind::kRead) return SQLITE_OK;
+  if (IsMembersOwnTable(table)) return DenySql(scope, "reading ", table);
+  const bool is_layout = IsSqlWord(column, {"rootpage"}) && IsSqlWord(table, {"sqlite_master", "sqlite_schema"});
+  const bool may_be_inner = scope.keyword.empty() || scope.keyword == "drop";
+  if (is_layout && !may_be_inner) return DenySql(scope, "reading sqlite_schema.rootpage");
+  return SQLITE_OK;
+}
+
+int AuthorizeWrite(SqlScope& scope, int action, const char* table, const char* database) {
+  if (action == SQLITE_INSERT && IsSqlWord(database, {"temp"})) return DenySql(scope, "TEMP");
+  // An UPDATE says nothing: SQLite asks about one whenever it connects a virtual table.
+  if (action != SQLITE_UPDATE && IsSqlWord(table, {"sqlite_master", "sqlite_schema"})) scope.changes_schema = true;
+  // A connection reads the statistics only once, and a sequence at its end looks like a full disk. Both are looked
+  // after at the end of a migration.
+  const bool needs_migration = IsSqlWord(table, {"sqlite_stat1", "sqlite_stat4"}) ||
+                               (action != SQLITE_DELETE && IsSqlWord(table, {"sqlite_sequence"}));
+  if (IsLibrarysTable(table) || IsMembersOwnTable(table) ||
+      (needs_migration && scope.kind != SqlKind::kMigration && IsRowKeyword(scope.keyword))) {
+    return DenySql(scope, "changing ", table);
+  }
+  return SQLITE_OK;
+}
+
+int AuthorizeFunction(SqlScope& scope, const char* name) {
+  const bool is_denied = IsSqlWord(name, {"load_extension", "fts3_tokenizer", "fts5", "sqlite_offset"}) ||
+                         (scope.kind == SqlKind::kEarlyRecord &&
+                          (IsDateFunction(name) || IsSqlWord(name, {"timediff", "changes", "last_insert_rowid"})));
+  return is_denied ? DenySql(scope, name, "()") : SQLITE_OK;
+}
+
+}  // namespace
+
+int AuthorizeSql(SqlScope& scope, int action, const char* first, const char* second, const char* database) {
+  const bool is_migration = scope.kind == SqlKind::kMigration;
+  switch (action) {
+    case SQLITE_READ:
+      return AuthorizeRead(scope, first, second);
+    case SQLITE_INSERT:
+    case SQLITE_UPDATE:
+    case SQLITE_DELETE:
+      return AuthorizeWrite(scope, action, first, database);
+    case SQLITE_FUNCTION:
+      return AuthorizeFunction(scope, second);
+    case SQLITE_PRAGMA:
+      return AuthorizePragma(scope, first, second);
+    case SQLITE_TRANSACTION:
+      return is_migration && !IsSqlWord(first, {"ROLLBACK"}) ? SQLITE_IGNORE : DenySql(scope, first);
+    case SQLITE_SAVEPOINT:
+      return scope.is_from_client || IsSqlWord(second, {"quorate_record"}) ? DenySql(scope, "the savepoint ", second)
+                                                                           : SQLITE_OK;
+    case SQLITE_ATTACH:
+    case SQLITE_DETACH:
+      return DenySql(scope, "another database");
+    case SQLITE_ANALYZE:
+      if (!is_migration) return DenySql(scope, "ANALYZE");
+      return IsLibrarysTable(first) ? SQLITE_IGNORE : SQLITE_OK;
+    case SQLITE_CREATE_VTABLE:
+      return IsMembersOwnTable(second) || scope.kind == SqlKind::kEarlyRecord ? DenySql(scope, "the module ", second)
+                                                                              : SQLITE_OK;
+    case SQLITE_ALTER_TABLE:
+    case SQLITE_CREATE_INDEX:
+    case SQLITE_CREATE_TRIGGER:
+      scope.changes_schema = true;
+      return IsLibrarysTable(second) ? DenySql(scope, "changing ", second) : SQLITE_OK;
+    default:
+      return SQLITE_OK;
+  }
+}
+
+void CheckSqlStatement(SqlScope& scope, sqlite3_stmt* statement) {
+  const bool is_read = scope.kind == SqlKind::kRead;
+  if (is_read && sqlite3_stmt_readonly(statement) == 0) DenySql(scope, "writing");
+  if (is_read || IsRowKeyword(scope.keyword)) return;
+  if (scope.keyword == "explain") DenySql(scope, "EXPLAIN");
+  bool is_referenced = false;
+  for (const std::string& token : SqlTokens(sqlite3_sql(statement))) {
+    const char* const name = token.c_str() + (token.starts_with('\'') ? 1 : 0);  // SQLite takes a string as a name
+    if (scope.keyword == "pragma" && IsInnerPragma(name)) DenySql(scope, "PRAGMA ", name);
+    if (is_referenced && IsLibrarysTable(name)) DenySql(scope, "a foreign key to ", name);
+    is_referenced = token == "references";
+  }
+}
+
+// A pragma may act while it is prepared, even behind EXPLAIN. So only the text is looked at.
+absl::Status CheckKeepsConnection(const std::string& text) {
+  const auto refuse = [](const std::string& what) {
+    return absl::FailedPreconditionError(absl::StrCat("SQLite: this ", what,
+                                                      " isn't allowed in a read, because it would change one member "
+                                                      "alone; use SqliteOptions::set_up or a migration"));
+  };
+  const std::string keyword = FirstSqlToken(text.c_str());
+  if (IsSqlWord(keyword.c_str(), {"attach", "detach", "analyze", "vacuum"})) return refuse(keyword);
+  if (keyword != "pragma" && keyword != "explain") return absl::OkStatus();
+  const std::vector<std::string> words = SqlTokens(text.c_str());
+  auto name = std::ranges::find(words, "pragma");
+  if (words.end() - name < 2) return absl::OkStatus();
+  name += words.end() - name > 3 && name[2] == "." ? 3 : 1;
+  const bool only_asks = name + 1 == words.end() && !IsSqlWord(name->c_str(), {"optimize", "'optimize"});
+  const bool is_harmless =
+      IsSqlWord(name->c_str(), {"table_info", "table_xinfo", "table_list", "index_info", "index_xinfo", "index_list",
+                                "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
+                                "busy_timeout", "cache_size", "cache_spill", "journal_size_limit", "mmap_size",
+                                "secure_delete", "temp_store", "wal_autocheckpoint", "wal_checkpoint"});
+  return only_asks || is_harmless ? absl::OkStatus() : refuse("PRAGMA " + *name);
+}
+
+}  // namespace quorate::databases

@@ -1,0 +1,66 @@
+// File: service/databases/sqlite/runner.h
+//
+// Runs the application's SQL, and decides whom an error is due to: the data, the program or the machine
+// (docs/internals/sqlite.md). Only the apply thread uses it.
+#ifndef QUORATE_SERVICE_DATABASES_SQLITE_RUNNER_H_
+#define QUORATE_SERVICE_DATABASES_SQLITE_RUNNER_H_
+
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "service/databases/sqlite/connection.h"
+#include "service/databases/sqlite/files.h"
+#include "service/databases/sqlite/functions.h"
+#include "service/databases/sqlite/scope.h"
+#include "service/databases/sqlite/statement_cache.h"
+
+namespace quorate::databases {
+
+class SqlRunner {
+ public:
+  using Bind = absl::FunctionRef<int(sqlite3_stmt*)>;  // returns SQLite's code
+  using OnRow = absl::FunctionRef<void(sqlite3_stmt*)>;
+
+  SqlRunner(SqliteFiles* files, int32_t client_steps_max)
+      : files_(files), db_(files->db()), client_steps_max_(client_steps_max), functions_(db_, &scope_) {}
+
+  // Calls `body`, whose SQL follows the rules of `scope`, and leaves the verdict there.
+  void Within(SqlScope& scope, absl::FunctionRef<void()> body);
+  [[nodiscard]] bool is_within_scope() const { return scope_ != nullptr; }
+
+  absl::Status RunOne(const std::string& text, Bind bind, OnRow on_row);
+  // These two need a scope. A statement that can't be prepared refuses it.
+  void RunScript(const std::string& text, OnRow on_row);
+  absl::StatusOr<SqlRows> RunForClient(const std::string& text);
+  // For the library's recurring statements, outside of a scope.
+  absl::Status RunOwn(const std::string& text, absl::Span<const SqlValue> parameters = {});
+
+  // Puts the connection's last error into the verdict of `scope`.
+  void Blame(SqlScope& scope);
+  // Must follow whatever may have changed the schema outside of a scope.
+  void ForgetSchema();
+
+ private:
+  absl::Status InstallRules();
+  void ForgetStatements();
+  absl::StatusOr<SqliteStatement> PrepareOne(const std::string& text);
+  bool Step(sqlite3_stmt* statement, OnRow on_row);
+  absl::Status Failure();
+  absl::Status FailureToPrepare();
+  absl::Status FailureOfCached(const std::string& text);
+
+  SqliteFiles* const files_;
+  sqlite3* const db_;
+  const int32_t client_steps_max_;
+  SqlScope* scope_ = nullptr;
+  bool has_rules_ = false;
+  bool must_read_schema_ = false;
+  int ticks_ = 0;  // of the progress handler, in the running script
+  SqlFunctions functions_;
+  // SQLite authorizes a statement when it is prepared, so a record can't use one that a read has left.
+  StatementCache scoped_, unscoped_, own_;
+};
+
+}  // namespace quorate::databases
+
+#endif  // QUORATE_SERVICE_DATABASES_SQLITE_RUNNER_H_

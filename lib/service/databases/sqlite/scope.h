@@ -1,0 +1,54 @@
+// File: service/databases/sqlite/scope.h
+//
+// The stretch of time in which the application's SQL follows rules: one record, one migration, or one client's read.
+// All that its SQL may see of the world is here, and so is the verdict. Outside of a scope, SQLite acts as it always
+// does. Only the apply thread uses it.
+#ifndef QUORATE_SERVICE_DATABASES_SQLITE_SCOPE_H_
+#define QUORATE_SERVICE_DATABASES_SQLITE_SCOPE_H_
+
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "base/xoshiro.h"
+#include "quorate/types.h"
+#include "service/databases/sqlite/clock.h"
+
+namespace quorate::databases {
+
+struct SqlScope {
+  enum class Kind {
+    kRecord,
+    kMigration,
+    kRead,
+    // A client's SQL in a record before the first migration. Members of release 0.5 may apply that record too. They
+    // have no shared time or random values, so these are refused.
+    kEarlyRecord,
+  };
+
+  // The first cause counts. What follows it may differ between members.
+  void Refuse(absl::string_view why) {
+    if (refusal.ok()) refusal = absl::FailedPreconditionError(absl::StrCat("SQLite: ", why));
+  }
+  [[nodiscard]] const absl::Status& verdict() const { return fault.ok() ? refusal : fault; }
+
+  Kind kind;
+  Offset offset = {};
+  absl::Time time = {};
+  absl::string_view data = {};
+
+  std::optional<FixedSqlTime> clock = {};
+  std::optional<Xoshiro> random = {};  // made at its first use
+  std::string keyword = {};            // of the running statement; empty for those on the application's own handles
+  bool is_from_client = false;
+  bool changes_schema = false;
+  bool has_largest_rowid = false;
+
+  absl::Status refusal = {};  // every member meets it
+  absl::Status fault = {};    // of this machine
+};
+
+}  // namespace quorate::databases
+
+#endif  // QUORATE_SERVICE_DATABASES_SQLITE_SCOPE_H_

@@ -1,0 +1,65 @@
+// File: service/databases/sqlite/transaction.h
+//
+// The transaction that all records between two commits share. In a program with migrations, each record has a savepoint
+// in it, and applies whole or not at all.
+//
+// Some errors make SQLite roll back the whole transaction: OR ROLLBACK, RAISE(ROLLBACK) and an interrupt. The records
+// before the failing one are then applied again. Only the apply thread uses the class.
+#ifndef QUORATE_SERVICE_DATABASES_SQLITE_TRANSACTION_H_
+#define QUORATE_SERVICE_DATABASES_SQLITE_TRANSACTION_H_
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "quorate/state_machine.h"
+#include "service/databases/sqlite/runner.h"
+
+namespace quorate::databases {
+
+enum class RecordRules {
+  kNone,   // the program has no migrations
+  kEarly,  // none of them is applied yet
+  kAll,
+};
+
+class SharedTransaction {
+ public:
+  using ApplyRecord = std::function<absl::Status(const CommittedRecord&)>;
+
+  SharedTransaction(SqliteFiles* files, SqlRunner* runner, ApplyRecord apply)
+      : files_(files), db_(files->db()), runner_(runner), apply_(std::move(apply)) {}
+
+  absl::Status Begin();
+  // For changes that no record makes, and that therefore can't be repeated.
+  absl::Status BeginForOthers();
+  absl::Status Apply(absl::Span<const CommittedRecord> records, RecordRules rules);
+  absl::StatusOr<SqlRows> RunForClient(const std::string& text);
+  absl::Status Commit(absl::string_view note);
+  absl::Status RollBack();
+
+ private:
+  struct KeptRecord {
+    Offset offset;
+    Epoch epoch;
+    absl::Time time;
+    std::string data;
+  };
+
+  // Returns whether the record has taken effect. If not, the transaction may have ended.
+  absl::StatusOr<bool> ApplyWhole(const CommittedRecord& record, RecordRules rules);
+  absl::Status Repeat(const CommittedRecord& culprit, RecordRules rules);
+
+  SqliteFiles* const files_;
+  sqlite3* const db_;
+  SqlRunner* const runner_;
+  const ApplyRecord apply_;
+  SqlScope* record_ = nullptr;    // while ApplyWhole runs
+  std::vector<KeptRecord> kept_;  // those that have taken effect in this transaction
+  bool is_repeatable_ = true;
+};
+
+}  // namespace quorate::databases
+
+#endif  // QUORATE_SERVICE_DATABASES_SQLITE_TRANSACTION_H_

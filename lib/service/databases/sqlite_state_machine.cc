@@ -1,0 +1,209 @@
+#include "quorate/sqlite_state_machine.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "quorate/system.h"
+#include "quorum/apply/local_call.h"
+#include "service/databases/sqlite/digest.h"
+#include "service/databases/sqlite/files.h"
+#include "service/databases/sqlite/first_schema.h"
+#include "service/databases/sqlite/migration_room.h"
+#include "service/databases/sqlite/migrations.h"
+#include "service/databases/sqlite/permissions.h"
+#include "service/databases/sqlite/runner.h"
+#include "service/databases/sqlite/tokens.h"
+#include "service/databases/sqlite/transaction.h"
+
+namespace quorate {
+namespace {
+
+absl::Status SqliteIsClosed() { return absl::InternalError("SQLite: the database isn't open"); }
+
+SqliteOptions CompleteSqliteOptions(SqliteOptions options) {
+  options.directory = PosixFileSystem()->AbsolutePath(options.directory).value_or(options.directory);
+  int32_t number = 0;
+  for (std::string& text : options.migrations) {
+    if (++number < options.foreign_keys_from) text = absl::StrCat(databases::kWithoutForeignKeys, text);
+  }
+  return options;
+}
+
+}  // namespace
+
+struct SqliteStateMachine::SqliteParts {
+  SqliteParts(std::unique_ptr<databases::SqliteFiles> opened, const SqliteOptions* options,
+              databases::SharedTransaction::ApplyRecord apply)
+      : files(std::move(opened)),
+        runner(files.get(), options->client_steps_max),
+        transaction(files.get(), &runner, std::move(apply)),
+        first_schema(files.get(), options),
+        migrations(files->db(), &runner, &transaction, options),
+        room(files->db(), options) {}
+
+  // Before the first migration, records and Open may set pragmas as in release 0.5. A read's pragma would outlast it.
+  absl::Status RunOne(const SqliteStateMachine& machine, const std::string& text, databases::SqlRunner::Bind bind,
+                      databases::SqlRunner::OnRow on_row) {
+    const bool has_rules = migrations.applied() > 0 ||
+                           (!machine.sqlite_options_.migrations.empty() && quorum::LocalCall::RunsFor(&machine));
+    if (has_rules && !runner.is_within_scope()) {
+      if (absl::Status harmless = databases::CheckKeepsConnection(text); !harmless.ok()) return harmless;
+    }
+    return runner.RunOne(text, bind, on_row);
+  }
+
+  const std::unique_ptr<databases::SqliteFiles> files;
+  databases::SqlRunner runner;
+  databases::SharedTransaction transaction;
+  databases::FirstSchema first_schema;
+  databases::SqliteMigrations migrations;
+  databases::MigrationRoom room;
+};
+
+SqliteStateMachine::SqliteStateMachine(SqliteOptions options)
+    : sqlite_options_(CompleteSqliteOptions(std::move(options))) {}
+
+SqliteStateMachine::~SqliteStateMachine() = default;
+
+sqlite3* SqliteStateMachine::db() const { return sqlite_ == nullptr ? nullptr : sqlite_->files->db(); }
+
+int32_t SqliteStateMachine::applied_migrations() const {
+  return sqlite_ == nullptr ? 0 : sqlite_->migrations.applied();
+}
+
+// ---- The application's SQL ----
+
+absl::StatusOr<SqlRows> SqliteStateMachine::RunSql(const std::string& statement,
+                                                   absl::Span<const SqlValue> parameters) {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  const auto bind = [&](sqlite3_stmt* prepared) {
+    if (sqlite3_bind_parameter_count(prepared) != std::ssize(parameters)) return SQLITE_RANGE;
+    return databases::BindSqlValues(prepared, parameters);
+  };
+  SqlRows rows;
+  const auto add_row = [&](sqlite3_stmt* running) { rows.push_back(databases::CurrentSqlRow(running)); };
+  if (absl::Status ran = sqlite_->RunOne(*this, statement, bind, add_row); !ran.ok()) return ran;
+  return rows;
+}
+
+absl::StatusOr<SqliteStateMachine::Rows> SqliteStateMachine::Execute(const std::string& statement,
+                                                                     absl::Span<const absl::string_view> parameters) {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  const auto bind = [&](sqlite3_stmt* prepared) {
+    int index = 0;
+    for (const absl::string_view value : parameters) {
+      const char* const bytes = value.empty() ? "" : value.data();  // a null pointer would bind NULL
+      const int code = sqlite3_bind_text64(prepared, ++index, bytes, value.size(), SQLITE_STATIC, SQLITE_UTF8);
+      if (code != SQLITE_OK) return code;
+    }
+    return SQLITE_OK;
+  };
+  Rows rows;
+  const auto add_row = [&](sqlite3_stmt* running) {
+    std::vector<std::string>& row = rows.emplace_back();
+    for (int column = 0; column < sqlite3_column_count(running); ++column) {
+      const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(running, column));
+      row.emplace_back(bytes == nullptr ? "" : bytes, static_cast<size_t>(sqlite3_column_bytes(running, column)));
+    }
+  };
+  if (absl::Status ran = sqlite_->RunOne(*this, statement, bind, add_row); !ran.ok()) return ran;
+  return rows;
+}
+
+absl::StatusOr<SqlRows> SqliteStateMachine::RunClientSql(const std::string& statements) {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  if (sqlite_options_.migrations.empty()) {
+    return absl::InvalidArgumentError("SQLite: RunClientSql needs a program with a migration, which may be empty");
+  }
+  return sqlite_->transaction.RunForClient(statements);
+}
+
+absl::Status SqliteStateMachine::Begin() {
+  return sqlite_ == nullptr ? SqliteIsClosed() : sqlite_->transaction.BeginForOthers();
+}
+
+// ---- The node's calls ----
+
+DatabaseProgram SqliteStateMachine::DescribeDatabaseProgram() const {
+  const std::vector<std::string>& texts = sqlite_options_.migrations;
+  const bool begins_empty = texts.empty() || databases::FirstSqlToken(texts[0].c_str()).empty();
+  return {.migrations = texts,
+          .release = absl::StrCat("SQLite ", sqlite3_libversion()),
+          .works_unmigrated = begins_empty || !sqlite_options_.schema.empty()};
+}
+
+absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
+  if (sqlite_ == nullptr) {
+    auto files = databases::SqliteFiles::Open(sqlite_options_.directory);
+    if (!files.ok()) return files.status();
+    auto parts = std::make_unique<SqliteParts>(*std::move(files), &sqlite_options_,
+                                               [this](const CommittedRecord& record) { return ApplyRecord(record); });
+    if (absl::Status set = parts->first_schema.SetUp(); !set.ok()) return set;
+    sqlite_ = std::move(parts);
+  }
+  sqlite_->files->ExpectPragmas();
+  sqlite_->room.Release();
+  absl::Status status = sqlite_->transaction.RollBack();
+  if (status.ok()) status = sqlite_->migrations.Load();
+  if (status.ok()) status = sqlite_->first_schema.Check();
+  if (!status.ok()) return status;
+  const absl::StatusOr<Rows> note = Execute("SELECT note FROM quorate_note WHERE id = 1");
+  if (!note.ok()) return note.status();
+  const absl::StatusOr<bool> has_data = sqlite_->first_schema.HasData();
+  if (!has_data.ok()) return has_data.status();
+  return OpenedDatabase{.note = note->empty() ? "" : note->front()[0], .has_data = *has_data};
+}
+
+absl::Status SqliteStateMachine::Apply(absl::Span<const CommittedRecord> records) {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  const absl::StatusOr<databases::RecordRules> rules = sqlite_->migrations.PrepareForRecords();
+  return rules.ok() ? sqlite_->transaction.Apply(records, *rules) : rules.status();
+}
+
+absl::Status SqliteStateMachine::CheckRoomForMigration(int32_t number) {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  if (number <= applied_migrations() || number > std::ssize(sqlite_options_.migrations)) return absl::OkStatus();
+  return sqlite_->room.Check(number);
+}
+
+absl::Status SqliteStateMachine::ApplyLoggedMigration(const LoggedMigration& migration) {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  absl::Status status = sqlite_->migrations.Run(migration);
+  if (applied_migrations() < migration.number) sqlite_->room.Release();
+  return status;
+}
+
+absl::Status SqliteStateMachine::Commit(absl::string_view note) {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  absl::Status status = sqlite_->transaction.Begin();
+  if (status.ok()) status = sqlite_->first_schema.Remember();
+  if (status.ok()) status = sqlite_->transaction.Commit(note);
+  sqlite_->room.Committed(applied_migrations());
+  return status;
+}
+
+absl::Status SqliteStateMachine::Sync() { return sqlite_ == nullptr ? SqliteIsClosed() : sqlite_->files->Sync(); }
+
+void SqliteStateMachine::Checkpoint(const std::string& directory, Done done) {
+  if (sqlite_ == nullptr) return std::move(done)(SqliteIsClosed());
+  sqlite_->files->Checkpoint(directory, std::move(done));
+}
+
+absl::Status SqliteStateMachine::Install(const std::string& directory) {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  const absl::Status ended = sqlite_->transaction.RollBack();
+  return ended.ok() ? sqlite_->files->Install(directory) : ended;
+}
+
+absl::Status SqliteStateMachine::ProbeDatabaseFiles() {
+  return sqlite_ == nullptr ? SqliteIsClosed() : sqlite_->files->Probe();
+}
+
+absl::StatusOr<std::string> SqliteStateMachine::DigestForComparison() {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  absl::StatusOr<std::string> digest = databases::DigestSqlite(db());
+  if (!digest.ok()) sqlite_->files->NoticeDamage();
+  return digest;
+}
+
+}  // namespace quorate

@@ -1,0 +1,27 @@
+// File: service/member/member_impl.h
+//
+// The implementation behind both QuorumMember::Open and QuorumMember::OpenTcp. The caller supplies the functions that
+// create the listener and the transport, so this code doesn't depend on gRPC.
+#ifndef QUORATE_SERVICE_MEMBER_MEMBER_IMPL_H_
+#define QUORATE_SERVICE_MEMBER_MEMBER_IMPL_H_
+
+#include <functional>
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "quorate/quorum_member.h"
+
+namespace quorate::service {
+
+struct MemberNetwork {
+  std::function<absl::StatusOr<std::unique_ptr<TcpListener>>(TcpListenerOptions)> listen = {};
+  std::function<std::unique_ptr<Transport>(TcpTransportOptions)> make_transport = {};
+  MemberService::Factory clients = {};
+};
+
+// Opens the member. `options.attach` is ignored.
+absl::StatusOr<std::unique_ptr<QuorumMember>> OpenMember(QuorumMemberOptions options, const MemberNetwork& network);
+
+}  // namespace quorate::service
+
+#endif  // QUORATE_SERVICE_MEMBER_MEMBER_IMPL_H_

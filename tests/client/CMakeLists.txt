@@ -1,4 +1,0 @@
-quorate_test(client PROGRAM node
-  SOURCES admin_cluster_test.cc admin_protocol_test.cc rpc_fallback_test.cc
-          consumer_test.cc frozen_leader_test.cc producer_test.cc producer_transactions_test.cc records_crash_test.cc
-  DEPENDS quorate::client quorate::kafka quorate::node)

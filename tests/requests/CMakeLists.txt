@@ -1,4 +1,0 @@
-quorate_test(requests PROGRAM kafka
-  SOURCES codec_test.cc config_test.cc decided_images_test.cc kafka_request_test.cc
-          forwarder_test.cc quorum_admin_test.cc requests_test.cc rows_test.cc
-  DEPENDS quorate::admin_proto quorate::requests quorate::service quorate::testing)

@@ -1,0 +1,78 @@
+// Tests SQLite's migrations in a group of three bare QuorumHosts.
+#include <algorithm>
+#include <map>
+#include <memory>
+
+#include "absl/strings/match.h"
+#include "quorate/blocking.h"
+#include "quorate/quorum_host.h"
+#include "service/databases/sql_replica.h"
+#include "support/process.h"
+#include "support/wait.h"
+
+namespace quorate::databases_test {
+namespace {
+
+struct SqliteHost {
+  SqliteHost(const QuorumHostOptions& options, SqliteOptions program, bool founds)
+      : replica(std::move(program)), host(QuorumHost::Open(options).value()) {
+    const ClusterId group = ParseClusterId("shop").value();
+    if (founds) REQUIRE(host->CreateGroups(std::vector{group}, ParseMembers(options.members).value()).ok());
+    node = host->OpenGroup({.cluster_id = group}, GroupDependencies{.disk_state_machine = &replica}).value();
+  }
+  ~SqliteHost() { host->Shutdown(absl::ZeroDuration()).IgnoreError(); }
+
+  absl::Status Write(const std::string& text) const {
+    const Proposal proposal{.records = {text}, .timeout = absl::Minutes(1)};
+    return Await<absl::StatusOr<Proposed>>([&](auto done) { node->Write(proposal, done); }).status();
+  }
+  bool SoonReads(const std::string& text, const std::string& rows) {
+    const auto read = [&](auto done) { node->ReadStale([&, done](LogPosition) { done(replica.Read(text) == rows); }); };
+    return testing::WaitUntil([&] { return Await<bool>(read); }, absl::Minutes(1));
+  }
+
+  SqlReplica replica;
+  std::unique_ptr<QuorumNode> node;
+  std::unique_ptr<QuorumHost> host;
+};
+
+TEST_CASE("A host's group adds a column at once, and rebuilds a table when all voters have the room") {
+  const testing::TempDir root;
+  const std::vector<int> ports = testing::FreePorts(3);
+  SqlTexts migrations = {"CREATE TABLE t (a)"};
+  std::map<int, std::unique_ptr<SqliteHost>> hosts;
+  const auto start = [&](int id, double room_factor) {
+    const bool founds = hosts.erase(id) == 0;
+    QuorumHostOptions options;
+    options.cluster_name = "hosts";
+    options.members = absl::StrCat("1@127.0.0.1:", ports[0], " 2@127.0.0.1:", ports[1], " 3@127.0.0.1:", ports[2]);
+    options.id = NodeId(id);
+    options.storage = {.path = root / absl::StrCat(id), .segment_bytes = 1u << 20};
+    const SqliteOptions program{
+        .directory = options.storage.path + "-state", .migrations = migrations, .migration_room_factor = room_factor};
+    hosts[id] = std::make_unique<SqliteHost>(options, program, founds);
+  };
+  for (const int id : {1, 2, 3}) start(id, 2);
+  REQUIRE(hosts[1]->Write("INSERT INTO t VALUES (zeroblob(50000))") == absl::OkStatus());
+  REQUIRE(hosts[3]->SoonReads("SELECT count(*) FROM t", "1"));
+
+  migrations.emplace_back("ALTER TABLE t ADD b DEFAULT 7");
+  migrations.emplace_back("CREATE TABLE n AS SELECT a, b AS c FROM t; DROP TABLE t; ALTER TABLE n RENAME TO t");
+  for (const int id : {1, 2, 3}) start(id, id == 3 ? 1e12 : 2);
+  // These hosts share a process and a disk, so their needs add up, and any of them may be named.
+  const auto says_why = [](const auto& each) {
+    return std::ranges::any_of(each.second->host->Health().problems, [](const HealthProblem& problem) {
+      return problem.kind == "migration_blocked" && absl::StrContains(problem.message, "migration 3 waits") &&
+             absl::StrContains(problem.message, "lacks the room");
+    });
+  };
+  REQUIRE(testing::WaitUntil([&] { return std::ranges::any_of(hosts, says_why); }, absl::Minutes(1)));
+  CHECK(hosts[3]->Write("INSERT INTO t (b) VALUES (8)") == absl::OkStatus());
+
+  start(3, 0);
+  for (const int id : {1, 2, 3}) CHECK(hosts[id]->SoonReads("SELECT c FROM t", "7 8"));
+  CHECK(testing::WaitUntil([&] { return std::ranges::none_of(hosts, says_why); }, absl::Minutes(1)));
+}
+
+}  // namespace
+}  // namespace quorate::databases_test

@@ -1,0 +1,264 @@
+// Applies random SQL to replicas that differ in batching, restarts, installs, reads, time zone and clock. Their results
+// and digests must be equal, and none may halt.
+//
+// QUORATE_SQL_SEEDS=FIRST..LAST chooses the seeds. QUORATE_SQL_TRACE=FILE gets the results, to compare two releases of
+// SQLite.
+#include <cstdio>
+#include <cstdlib>
+#include <ctime>
+#include <fstream>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "absl/strings/escaping.h"
+#include "base/xoshiro.h"
+#include "service/databases/sql_replica.h"
+
+namespace quorate::databases_test {
+namespace {
+
+SqlTexts PropertyMigrations() {
+  return {R"(
+      CREATE TABLE parent (id INTEGER PRIMARY KEY, a UNIQUE, b DEFAULT CURRENT_TIMESTAMP);
+      CREATE TABLE child (a REFERENCES parent ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED, b DEFAULT (random()));
+      CREATE TABLE events (id INTEGER PRIMARY KEY AUTOINCREMENT, a CHECK (a IS NOT 3), b);
+      CREATE INDEX by_month ON events (date(a, 'start of month'), date(b));
+      CREATE TABLE docs (a PRIMARY KEY ON CONFLICT ROLLBACK, b) WITHOUT ROWID;
+      CREATE INDEX by_key ON docs (json_extract(b, '$.k'));
+      CREATE VIRTUAL TABLE words USING fts5 (a, b);
+      CREATE VIRTUAL TABLE boxes USING rtree (id, a, b);
+      CREATE TRIGGER audit AFTER UPDATE ON child BEGIN INSERT INTO events (a, b) VALUES (changes(), random()); END)",
+          R"(
+      CREATE TABLE next (id INTEGER PRIMARY KEY, a UNIQUE, b DEFAULT (datetime('now', '+1 day')), c);
+      INSERT INTO next SELECT id, a, b, random() FROM parent; DROP TABLE parent; ALTER TABLE next RENAME TO parent)",
+          "ANALYZE; INSERT INTO events (a) VALUES (julianday())"};
+}
+
+// "$x" stands for a random one of the rule x.
+std::string DrawSql(absl::string_view pattern, Random& random) {
+  static const std::map<char, std::vector<const char*>> rules = {
+      {'r', {"$s", "$s", "$s;;$s", "$w;;$s;;$s", "client:$s", "client:$w; $s", "client:$w;$l"}},
+      {'s', {"$w", "$w", "$w", "$w", "$w", "$q", "$q", "$q", "$d", "$d", "$x"}},
+      {'w',
+       {"INSERT $o INTO $t (a, b) VALUES ($e, $e)", "INSERT $o INTO $t (a) VALUES ($n), ($e)",
+        "INSERT INTO $t (a) VALUES ($n)", "INSERT INTO parent (a) VALUES (random()) RETURNING *",
+        "INSERT $o INTO $t (a, b) SELECT $e, b FROM $t LIMIT 3", "INSERT $o INTO $t (rowid, a) VALUES ($v, $e)",
+        "INSERT INTO parent (a) VALUES ($n) ON CONFLICT DO UPDATE SET b = $e", "UPDATE $o $t SET b = $e WHERE $c",
+        "UPDATE $o $t SET a = $e WHERE $c", "DELETE FROM $t WHERE $c"}},
+      {'q',
+       {"SELECT $e, $e", "SELECT * FROM $t LIMIT 5", "SELECT a FROM $t WHERE $c ORDER BY random() LIMIT 2",
+        "SELECT count(*), sum(a) FROM $t", "SELECT x.a, y.b FROM $t x JOIN $t y USING (a) LIMIT 4",
+        "SELECT rowid FROM words WHERE words MATCH '$n' ORDER BY rank", "SELECT * FROM seen LIMIT 2",
+        "SELECT last_insert_rowid(), changes()", "SELECT name FROM sqlite_schema", "PRAGMA table_info($t)"}},
+      {'d',
+       {"CREATE TABLE extra (a, b DEFAULT ($e))", "CREATE TABLE extra (a UNIQUE, b CHECK ($e))", "DROP TABLE extra",
+        "ALTER TABLE extra ADD c$n DEFAULT $n", "ALTER TABLE extra RENAME b TO c", "CREATE INDEX i$n ON $t (b, a)",
+        "CREATE INDEX i$n ON extra (datetime(a, $m))", "DROP INDEX i$n", "CREATE VIEW seen AS SELECT $e",
+        "DROP VIEW seen", "CREATE TRIGGER g$n AFTER INSERT ON extra BEGIN UPDATE events SET b = $e WHERE $c; END",
+        "CREATE TRIGGER g$n BEFORE DELETE ON $t WHEN random() % 2 BEGIN SELECT RAISE(ROLLBACK, 'kept'); END",
+        "DROP TRIGGER g$n", "PRAGMA user_version = $n", "SAVEPOINT mine", "ROLLBACK TO mine"}},
+      {'x',
+       {"no SQL",
+        "SELECT nothing_here",
+        "COMMIT",
+        "ROLLBACK",
+        "BEGIN",
+        "VACUUM",
+        "ANALYZE",
+        "REINDEX",
+        "PRAGMA foreign_keys = OFF",
+        "PRAGMA defer_foreign_keys = ON",
+        "PRAGMA reverse_unordered_selects = ON",
+        "PRAGMA page_count",
+        "PRAGMA data_version",
+        "PRAGMA schema_version",
+        "SELECT * FROM pragma_database_list",
+        "SELECT * FROM quorate_note",
+        "SELECT count(*) FROM sqlite_stmt",
+        "SELECT sum(unused) FROM dbstat",
+        "CREATE TEMP TABLE extra (a, b)",
+        "ATTACH '' AS other",
+        "DELETE FROM words_data",
+        "DELETE FROM sqlite_stat1"}},
+      {'l', {"$w", "$q", "WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) INSERT INTO $t (a) SELECT max(i) FROM n"}},
+      {'e', {"$v", "$v", "$n", "$n", "$f", "$f", "$e + $e", "$e || $e"}},
+      {'f',
+       {"random()", "abs(random()) % 5", "hex(randomblob($n))", "CURRENT_TIMESTAMP", "julianday()", "datetime($v)",
+        "datetime('now', $m)", "strftime('%s', $v, $m)", "last_insert_rowid()", "changes()", "total_changes()",
+        "json($v)", "abs($v)"}},
+      {'v',
+       {"$n", "$n", "NULL", "0.5", "'now'", "'2020-02-29 23:00'", "'{\"k\": $n}'", "'{k: 1}'", "'{oops'", "x'00ff'",
+        "9223372036854775807", "(-9223372036854775807 - 1)", "printf('%.5000c', 'x')"}},
+      {'m', {"'+$n days'", "'start of month'", "'localtime'", "'u' || 'tc'", "'auto'"}},
+      {'c', {"a = $n", "b > $e", "random() % 3 = 0", "a = $e"}},
+      {'o', {"", "", "", "OR IGNORE", "OR REPLACE", "OR FAIL", "OR ROLLBACK"}},
+      {'t', {"parent", "parent", "child", "child", "events", "docs", "words", "boxes", "extra"}},
+      {'n', {"1", "2", "3", "4", "5"}},
+  };
+  std::string text;
+  for (size_t i = 0; i < pattern.size(); ++i) {
+    if (pattern[i] != '$') {
+      text += pattern[i];
+      continue;
+    }
+    const std::vector<const char*>& choices = rules.at(pattern[++i]);
+    text += DrawSql(choices[random.Below(choices.size())], random);
+  }
+  return text;
+}
+
+// A time zone and a clock for this process.
+class SqlSurroundings {
+ public:
+  SqlSurroundings(const char* zone, int days_ahead) {
+    if (const char* const old = std::getenv("TZ")) zone_ = old;
+    setenv("TZ", zone, 1);
+    tzset();
+    julian_ms = (2'460'000LL + days_ahead) * 86'400'000;
+    static sqlite3_vfs vfs = *usual_;
+    vfs.zName = "other-clock";
+    vfs.xCurrentTimeInt64 = [](sqlite3_vfs*, sqlite3_int64* now) { return *now = julian_ms += 777, SQLITE_OK; };
+    sqlite3_vfs_register(&vfs, 1);
+  }
+  ~SqlSurroundings() {
+    sqlite3_vfs_register(usual_, 1);
+    zone_.has_value() ? setenv("TZ", zone_->c_str(), 1) : unsetenv("TZ");
+    tzset();
+  }
+
+ private:
+  static inline sqlite3_int64 julian_ms = 0;
+  sqlite3_vfs* const usual_ = sqlite3_vfs_find(nullptr);
+  std::optional<std::string> zone_;
+};
+
+struct SqlHabits {
+  const char* zone;
+  int days_ahead;
+  uint64_t batch_max;
+  uint64_t upset_percent;  // of the batches
+};
+
+class SqlLogRun {
+ public:
+  static constexpr int64_t kRecords = 400;
+  static constexpr int64_t kRecordsPerMigration = 80;
+
+  SqlLogRun(const SqlTexts& log, const SqlHabits& habits, uint64_t seed)
+      : log_(log), habits_(habits), surroundings_(habits.zone, habits.days_ahead), random_(seed) {}
+
+  // Each record's result, and then the digest.
+  SqlTexts Run() {
+    Restart();
+    while (replica_->next < kRecords) {
+      const int64_t begin = replica_->next;
+      if (begin % kRecordsPerMigration == 0) {
+        Note(begin, {Migrate()});
+        continue;
+      }
+      const int64_t room = kRecordsPerMigration - begin % kRecordsPerMigration;
+      const int64_t count = std::min(room, 1 + static_cast<int64_t>(random_.Below(habits_.batch_max)));
+      Note(begin, replica_->ApplyAll({log_.begin() + begin, log_.begin() + begin + count}));
+      if (habits_.batch_max == 1 || random_.Below(3) != 0) Commit();
+      if (random_.Below(100) < habits_.upset_percent) Upset();
+    }
+    Commit();
+    sqlite3_exec(replica_->db(), "PRAGMA ignore_check_constraints = ON", nullptr, nullptr, nullptr);
+    CHECK(replica_->Read("PRAGMA integrity_check;;PRAGMA foreign_key_check") == "ok");
+    CHECK(replica_->applied_migrations() == 3);
+    results_.push_back(replica_->Digest());
+    return results_;
+  }
+
+ private:
+  void Commit() { REQUIRE(replica_->Conclude("") == ""); }
+
+  // Every other one fails, after some random SQL.
+  std::string Migrate() {
+    Commit();
+    const int32_t number = replica_->applied_migrations() + 1;
+    if (replica_->next / kRecordsPerMigration % 2 == 0) return replica_->Migrate(number);
+    return replica_->Migrate(
+        number, absl::StrCat("ANALYZE;", absl::StripPrefix(log_[replica_->next], "client:").substr(0, 60), "; fail"));
+  }
+
+  void Note(int64_t offset, const SqlTexts& results) {
+    for (const std::string& result : results) {
+      INFO(offset << ": " << log_[offset] << " gives " << result);
+      REQUIRE_FALSE(result.starts_with("halt"));
+      if (offset == std::ssize(results_)) results_.push_back(result);
+      REQUIRE(result == results_[offset++]);
+    }
+  }
+
+  void Reopen() {
+    const std::string note = replica_->Open().value().note;
+    replica_->next = note.empty() ? 0 : std::stoll(note);
+  }
+
+  void Restart() {
+    replica_ = std::make_unique<SqlReplica>(SqliteOptions{
+        .directory = root_ / std::to_string(disks_), .migrations = PropertyMigrations(), .client_steps_max = 100'000});
+    replica_->handles_errors = true;
+    Reopen();
+  }
+
+  void Upset() {
+    const uint64_t kind = random_.Below(10);
+    if (kind < 3) return Restart();
+    Commit();
+    for (const char* read : {"$q", "$w", "client:$s", "client:$x"}) replica_->Read(DrawSql(read, random_));
+    if (kind > 4) return;
+    const testing::TempDir copy;
+    REQUIRE(AwaitCheckpoint(*replica_, copy.path()).ok());
+    if (kind == 3) {
+      ++disks_;
+      Restart();
+    }
+    REQUIRE(replica_->Install(copy.path()) == absl::OkStatus());
+    Reopen();
+  }
+
+  const SqlTexts& log_;
+  const SqlHabits habits_;
+  const SqlSurroundings surroundings_;
+  const testing::TempDir root_;
+  Xoshiro random_;
+  int disks_ = 0;
+  std::unique_ptr<SqlReplica> replica_;
+  SqlTexts results_;
+};
+
+TEST_CASE("Random SQL gives equal results and digests on unlike replicas") {
+  unsigned first = 1, last = 8;
+  if (const char* const seeds = std::getenv("QUORATE_SQL_SEEDS"))
+    REQUIRE(std::sscanf(seeds, "%u..%u", &first, &last) == 2);
+  std::ofstream trace;
+  if (const char* const path = std::getenv("QUORATE_SQL_TRACE")) trace.open(path);
+  for (unsigned seed = first; seed <= last; ++seed) {
+    INFO("QUORATE_SQL_SEEDS=" << seed << ".." << seed);
+    Xoshiro random(seed);
+    SqlTexts log;
+    while (std::ssize(log) < SqlLogRun::kRecords) log.push_back(DrawSql("$r", random));
+    log.emplace_back("the digest");
+    const SqlTexts expected = SqlLogRun(log, {"UTC0", 0, 1, 0}, random.Next()).Run();
+    int refused = 0, applied = 0;
+    for (size_t i = 0; i < log.size(); ++i) {
+      trace << seed << " " << i << " " << log[i] << " => " << absl::CHexEscape(expected[i]) << "\n";
+      refused += expected[i].starts_with("refused");
+      applied += !expected[i].starts_with("refused") && !expected[i].starts_with("handled");
+    }
+    CHECK(std::min(refused, applied) > SqlLogRun::kRecords / 5);
+    for (const SqlHabits& habits : {SqlHabits{"EAST-9", 400, 60, 10}, SqlHabits{"WEST7", -9000, 6, 40}}) {
+      const SqlTexts results = SqlLogRun(log, habits, random.Next()).Run();
+      for (size_t i = 0; i < log.size(); ++i) {
+        INFO(habits.zone << ", " << i << ": " << log[i]);
+        REQUIRE(results[i] == expected[i]);
+      }
+    }
+  }
+}
+
+}  // namespace
+}  // namespace quorate::databases_test

@@ -1,0 +1,62 @@
+// Tests SqliteStateMachine in the public simulator.
+#include <filesystem>
+#include <memory>
+#include <string>
+
+#include "quorate/sqlite_state_machine.h"
+#include "service/databases/simulation.h"
+#include "support/temp_dir.h"
+
+namespace quorate::databases_test {
+namespace {
+
+// Counts each letter, with a schema and without migrations.
+struct SqliteLetters : SqliteStateMachine {
+  using SqliteStateMachine::SqliteStateMachine;
+  explicit SqliteLetters(const std::string& directory)
+      : SqliteStateMachine(directory, "CREATE TABLE letters (letter PRIMARY KEY, n)") {}
+  absl::Status ApplyRecord(const CommittedRecord& record) override {
+    return Execute("INSERT INTO letters VALUES (?, 1) ON CONFLICT DO UPDATE SET n = n + 1", {record.data}).status();
+  }
+  std::string Dump() {
+    const auto rows = Execute("SELECT group_concat(letter || n) FROM letters");
+    return rows.ok() ? rows->at(0).at(0) : rows.status().ToString();
+  }
+};
+
+// Refuses the letter "h", and answers with the time and random bytes.
+struct MigratedSqliteLetters final : SqliteLetters {
+  explicit MigratedSqliteLetters(const std::string& directory)
+      : SqliteLetters({.directory = directory,
+                       .migrations = {"CREATE TABLE letters (letter PRIMARY KEY CHECK (letter <> 'h'))",
+                                      "ALTER TABLE letters ADD COLUMN n"}}) {}
+  absl::Status ApplyRecord(const CommittedRecord& record) override {
+    const auto rows = Execute("SELECT CURRENT_TIMESTAMP || hex(randomblob(4))");
+    if (!rows.ok()) return rows.status();
+    if (record.result != nullptr) *record.result = rows->at(0).at(0);
+    return SqliteLetters::ApplyRecord(record);
+  }
+};
+
+TEST_CASE("SQLite runs in the simulator") { Simulation<SqliteLetters>::CheckPlan(); }
+
+TEST_CASE("SQLite runs in the simulator with migrations and refusals") {
+  Simulation<MigratedSqliteLetters>::CheckPlan();
+  Simulation<MigratedSqliteLetters>::CheckSeeds(1, 2, absl::Seconds(3));
+}
+
+TEST_CASE("SQLite runs in the simulator for many seeds", "[.][seeds]") {
+  Simulation<MigratedSqliteLetters>::CheckSeeds(SeedOfCommandLine(), 10, absl::Seconds(15));
+}
+
+TEST_CASE("The simulator leaves a database at a path of its own alone, and says what to do") {
+  const testing::TempDir own;
+  const testing::SimulationResult result = testing::ReplaySimulation(
+      {}, "seed=1", [&](const testing::SimulatedProcess&) { return std::make_unique<SqliteLetters>(own.path()); },
+      Simulation<SqliteLetters>::MakeWorkload);
+  CHECK_THAT(result.failure.value().report, matchers::Contains("SimulatedProcess::directory()"));
+  CHECK(std::filesystem::is_empty(own.path()));
+}
+
+}  // namespace
+}  // namespace quorate::databases_test

@@ -1,4 +1,0 @@
-quorate_test(shards PROGRAM node SOURCES failure_test.cc hand_over_test.cc
-  cluster_member_test.cc raft_plane_test.cc keyed_calls_test.cc invariants_test.cc
-  log_memory_test.cc lost_logs_test.cc ownership_test.cc placement_test.cc probes_test.cc replication_test.cc TIMEOUT 600)
-quorate_test(shard_recovery PROGRAM node SOURCES shard_recovery_test.cc)

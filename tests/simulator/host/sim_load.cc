@@ -1,0 +1,190 @@
+// A run with too much load or a slow state machine, and no other fault. A host's groups share four apply threads.
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "simulator/host/sim_world.h"
+#include "support/overload_trial.h"
+
+namespace quorate::multiraft::sim {
+namespace {
+
+using testing::OverloadTrial;
+
+enum class Strain { kTwice, kTenTimes, kNarrowLinks, kSlowLeader, kHungLeader, kUnfitFollowers, kCount };
+constexpr auto kStrains = static_cast<uint64_t>(Strain::kCount);
+constexpr int kApplyThreads = 4;
+
+class LoadScene {
+ public:
+  LoadScene(World& world, int periods) : world_(world), periods_(periods) {}
+
+  void Run(Strain strain) {
+    if (!AwaitCalm(world_)) return world_.Fail("the groups don't begin");
+    // Half of the runs begin with windows that were measured on fast state machines.
+    if (world_.random.Below(2) == 0) Offer(absl::Milliseconds(10), absl::Seconds(1));
+    if (strain == Strain::kSlowLeader || strain == Strain::kHungLeader) {
+      CheckLeaving(strain == Strain::kHungLeader);
+    } else if (strain == Strain::kUnfitFollowers) {
+      CheckUnfitFollowers();
+    } else if (strain == Strain::kNarrowLinks) {
+      CheckNarrowLinks();
+    } else {
+      CheckSlowApply(strain == Strain::kTwice ? 2 : 10);
+    }
+  }
+
+  // The hosts differ by enough to drift seconds apart. Later, one of them may turn much slower, or hang.
+  void RunUneven(int factor, bool ends_sick) {
+    if (!AwaitCalm(world_)) return world_.Fail("the groups don't begin");
+    if (world_.writes_in_sessions && !ends_sick) callers_ = {0, 1, 2};
+    const absl::Duration per_record = absl::Milliseconds(40);
+    const absl::Duration per_write = per_record / std::min(world_.group_count(), kApplyThreads);
+    const int slowest = (LastLeader(0) + 1) % 3;
+    for (int host = 0; host < 3; ++host) {
+      const absl::Duration lead =
+          host == slowest ? absl::ZeroDuration() : per_record / 20 + world_.Draw(per_record / 20);
+      world_.hosts[host].apply->SlowDown(per_record - lead, kApplyThreads);
+    }
+    if (!ends_sick) return CheckOverload(per_write, factor);
+
+    const auto calls = Offer(per_write / factor, absl::Seconds(8) + world_.Draw(absl::Seconds(3)));
+    world_.hosts[slowest].apply->SlowDown(world_.random.Below(2) == 0 ? absl::Hours(1) : 10 * per_record,
+                                          kApplyThreads);
+    const int64_t before = calls->succeeded;
+    const int64_t led = world_.hosts[slowest].host->leaders();
+    const absl::Duration span = absl::Seconds(15);
+    trial_.Offer(per_write / factor, span, calls);
+    const int64_t percent = 100 * (calls->succeeded - before) / (span / per_write);
+    const int64_t leads = world_.hosts[slowest].host->leaders();
+    const std::string text = absl::StrCat(percent, " % of the capacity succeeds beside a sick host, which keeps ",
+                                          leads, " of ", led, " groups");
+    world_.Say("load: " + text);
+    if (percent < 80 || (led > 0 && leads >= led)) world_.Fail(text);
+  }
+
+ private:
+  int LastLeader(int group) const { return world_.groups[group].stories.back().leaders.rbegin()->second; }
+
+  void Write(const OverloadTrial::Ended& ended) {
+    const auto group = static_cast<int>(world_.random.Below(busy_groups_));
+    const Proposal proposal{.records = {"nothing " + std::string(padding_, '.')}};
+    const auto done = [ended](const absl::StatusOr<Proposed>& result) { ended(result.status()); };
+    if (callers_.empty()) return world_.NodeOf(LastLeader(group), group)->Propose(proposal, done);
+    world_.NodeOf(callers_[world_.random.Below(callers_.size())], group)->Write(proposal, done);
+  }
+
+  std::shared_ptr<OverloadTrial::Calls> Offer(absl::Duration every, absl::Duration span) {
+    auto calls = std::make_shared<OverloadTrial::Calls>();
+    trial_.Offer(every, span, calls);
+    return calls;
+  }
+
+  bool ReportsOverload() {
+    return std::ranges::any_of(world_.hosts, [](SimHost& sim) {
+      return sim.host->survey().Health(sim.host->Describe()).groups.contains("overloaded");
+    });
+  }
+
+  void CheckOverload(absl::Duration per_write, int factor) {
+    const int64_t before = SumOfEpochs(world_);
+    if (const std::string fault = trial_.Run(per_write, factor, periods_); !fault.empty()) world_.Fail(fault);
+    if (const int64_t elections = SumOfEpochs(world_) - before; elections != 0)
+      world_.Fail(absl::StrCat("overload alone causes ", elections, " elections"));
+  }
+
+  void CheckSlowApply(int factor) {
+    if (world_.writes_in_sessions) callers_ = {0, 1, 2};
+    const absl::Duration per_record = absl::Milliseconds(20 << world_.random.Below(2));
+    world_.Say(
+        absl::StrCat("load: a record takes ", absl::FormatDuration(per_record), callers_.empty() ? "" : "; Write"));
+    // No two machines are equally fast.
+    for (SimHost& sim : world_.hosts) sim.apply->SlowDown(per_record - world_.Draw(per_record / 50), kApplyThreads);
+    CheckOverload(per_record / std::min(world_.group_count(), kApplyThreads), factor);
+  }
+
+  void CheckNarrowLinks() {
+    padding_ = 20'000;
+    busy_groups_ = 1;
+    for (int from = 0; from < world_.host_count(); ++from) {
+      for (int to = 0; to < world_.host_count(); ++to) world_.network->Narrow(from, to, 250'000);
+    }
+    periods_ = 2;  // after 30 s, a host gives up the leaders that only its own links are too narrow for
+    CheckOverload(absl::Milliseconds(80), 5);
+  }
+
+  // The other groups are idle, so the host has threads to spare, and doesn't count as sick.
+  void CheckLeaving(bool hangs) {
+    const int patient = LastLeader(0);
+    busy_groups_ = 1;
+    callers_ = {(patient + 1) % 3, (patient + 2) % 3};
+    const absl::Duration per_record = hangs ? absl::Hours(1) : absl::Milliseconds(40 << world_.random.Below(5));
+    world_.hosts[patient].apply->SlowDown(per_record, kApplyThreads);
+    // After a lone write, the group falls asleep.
+    const bool is_lone = hangs && world_.random.Below(2) == 0;
+    const auto calls = Offer(is_lone ? absl::Seconds(5) : absl::Milliseconds(20), absl::Seconds(5));
+    if (LastLeader(0) == patient) return world_.Fail("a slow leader stays");
+    world_.RunFor(absl::Milliseconds(500));
+    if (calls->succeeded < calls->begun) world_.Fail("beside a slow leader, " + calls->Text());
+    world_.hosts[patient].apply->Recover();
+    world_.RunFor(absl::Seconds(30));
+    if (LastLeader(0) == patient) world_.Fail("the balancer ignores a slow leader's backoff");
+  }
+
+  void CheckUnfitFollowers() {
+    const int first = LastLeader(0);
+    const int hung = first == 0 ? 1 : 0;  // of equal successors, the first is chosen
+    const int well = 3 - first - hung;
+    busy_groups_ = 1;
+    world_.hosts[hung].apply->SlowDown(absl::Hours(1), kApplyThreads);
+    Offer(absl::Seconds(1), absl::Seconds(1));
+    world_.NodeOf(first, 0)->TransferLeadership(std::nullopt, absl::Seconds(1), nullptr);
+    world_.NodeOf(first, 0)->SetPriority(kPriorityNever).IgnoreError();
+    world_.RunFor(absl::Seconds(1));
+    if (LastLeader(0) != well) return world_.Fail("a leader hands over to a sleeping follower that hangs");
+
+    world_.hosts[hung].apply->Recover();
+    world_.NodeOf(hung, 0)->SetPriority(kPriorityNever).IgnoreError();
+    world_.Kill(well, testing::Survival::kAll, true, absl::Seconds(11));
+    if (!world_.RunUntil([&] { return LastLeader(0) != well; }, absl::Seconds(10)))
+      world_.Fail("voters without priority are slow to elect");
+  }
+
+  World& world_;
+  int periods_;
+  size_t busy_groups_ = world_.groups.size();
+  size_t padding_ = 0;
+  std::vector<int> callers_;  // the hosts that call Write; if there are none, the leaders call Propose
+  const OverloadTrial trial_{[this](const OverloadTrial::Ended& ended) { Write(ended); },
+                             [this](absl::Duration span) { world_.RunFor(span); }, [this] { return ReportsOverload(); },
+                             [this](const std::string& text) { world_.Say("load: " + text); }};
+};
+
+}  // namespace
+
+Shape ShapeForLoad(uint64_t seed, bool is_large) {
+  constexpr std::array<size_t, 3> kGroups = {1, 12, 90};
+  return {.hosts = 3,
+          .groups = is_large ? 1000 : kGroups[seed / kStrains % kGroups.size()],
+          .has_usual_groups = true,
+          .has_pool = true};
+}
+
+Shape ShapeForUnevenLoad(uint64_t seed) {
+  constexpr std::array<size_t, 4> kGroups = {1, 6, 12, 90};
+  return {.hosts = 3, .groups = kGroups[seed % kGroups.size()], .has_usual_groups = true, .has_pool = true};
+}
+
+void RunUnevenLoad(World& world, uint64_t seed) {
+  const uint64_t scene = seed / 4 % 3;
+  LoadScene(world, 6).RunUneven(scene == 2 ? 10 : 2, /*ends_sick=*/scene == 1);
+}
+
+void RunLoad(World& world, uint64_t seed, bool is_large) {
+  LoadScene(world, is_large ? 12 : 3).Run(static_cast<Strain>(seed % kStrains));
+}
+
+}  // namespace quorate::multiraft::sim
