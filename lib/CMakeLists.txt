@@ -1,4 +1,4 @@
-# The rooms, by layer (README.md). Some rooms of the cluster layer also define a target of the broker layer.
+# The folders that define targets, by layer (README.md). node compiles most of the other folders of cluster/.
 set(rooms base raft storage)
 if(QUORATE_TCP)
   list(APPEND rooms security net)
@@ -9,13 +9,15 @@ if(QUORATE_TCP)
 endif()
 list(APPEND rooms service/databases testing)
 if(QUORATE_STATUS)
-  list(APPEND rooms cluster/health)
+  list(APPEND rooms net/http service/status)
 endif()
 if(QUORATE_CLUSTER)
-  list(APPEND rooms wire config metadata controller cluster/partition broker cluster/requests cluster/client cluster/server node)
+  list(APPEND rooms wire config metadata controller cluster/partition cluster/registration cluster/requests
+    cluster/client cluster/server cluster/health node)
 endif()
 if(QUORATE_NODE)
-  list(APPEND rooms broker/journal broker/groups broker/transactions broker/shares broker/oauth)
+  list(APPEND rooms broker/batches broker broker/quorum_admin broker/client broker/handlers broker/journal broker/groups
+    broker/transactions broker/shares broker/oauth)
   if(QUORATE_BUILD_PROGRAM)
     # Ninja starts units in the order of this list. cli is the longest, and at the end it would leave the other cores idle.
     list(PREPEND rooms cli)

@@ -1,13 +1,3 @@
-# broker_core: what a broker does whichever topics it hosts: it registers, sends heartbeats, and proposes ISRs.
-quorate_room(broker_core
-  SOURCES ../cluster/registration/lifecycle.cc ../cluster/replication/isr_keeper.cc
-          ../cluster/replication/isr_proposals.cc ../cluster/registration/producer_id_pool.cc
-  DEPENDS quorate::config quorate::metadata quorate::partition)
-quorate_optimize_lightly(quorate_broker_core)
-if(NOT QUORATE_NODE)
-  return()
-endif()
-
 # broker: the replicas of Kafka's topics, and their coordinators.
 quorate_room(broker
   SOURCES replicas/affected_partitions.cc replicas/batch_walk.cc replicas/node_replicas.cc replicas/partition_table.cc

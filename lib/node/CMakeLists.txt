@@ -1,7 +1,7 @@
 # cluster: a node without Kafka's records: controller, registration, failure detection and an application's shards.
 #
-# The library also holds the modules around node. As libraries of their own, they would form a cycle with it, and each
-# would instantiate the same templates again.
+# The library also holds the folders of cluster/ that only a node uses. As libraries of their own, they would form a
+# cycle with it, and each would instantiate the same templates again.
 quorate_room(cluster
   SOURCES key_service.cc metadata_applier.cc publisher_hub.cc ../cluster/data_plane/hosted_shard.cc
           ../cluster/data_plane/lease_renewer.cc ../cluster/data_plane/messenger.cc

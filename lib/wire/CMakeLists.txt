@@ -1,4 +1,4 @@
-# wire: Kafka's wire format. It covers messages and their encoding, record batches, compression and error codes.
+# Kafka's wire format. It covers messages, their encoding and error codes. lib/broker/batches has the records.
 
 # The messages are generated while CMake configures, so that their headers exist before anything is compiled or checked.
 find_package(Python3 3.8 REQUIRED COMPONENTS Interpreter)
@@ -20,13 +20,3 @@ target_include_directories(quorate_wire_core PUBLIC $<BUILD_INTERFACE:${generate
 if(TARGET quorate_wire_core_cold)
   target_include_directories(quorate_wire_core_cold PRIVATE ${generated})
 endif()
-if(NOT QUORATE_NODE)
-  return()
-endif()
-
-# wire: record batches and their compression.
-quorate_room(wire
-  SOURCES ../broker/batches/batch_builder.cc ../broker/batches/batch_check.cc ../broker/batches/compression.cc
-          ../broker/batches/compression_workspace.cc ../broker/batches/record_batch.cc ../broker/batches/records.cc
-  DEPENDS quorate::wire_core
-  PRIVATE_DEPENDS PkgConfig::LIBZ PkgConfig::LIBSNAPPY PkgConfig::LIBLZ4 PkgConfig::LIBZSTD)

@@ -1,5 +1,5 @@
 // Registers the handlers of the broker layer.
-#include "cluster/server/handlers/all.h"
+#include "broker/handlers/all.h"
 #include "cluster/server/handlers/backend.h"
 
 namespace quorate::kafka {

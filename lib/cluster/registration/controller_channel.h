@@ -1,8 +1,8 @@
 // File: cluster/registration/controller_channel.h
 //
-// The interface for a broker's requests to the active controller (KIP-631). The code in lib/broker decides when to send
-// the requests, and interprets the responses. The code in lib/node implements this interface, and connects to the
-// active controller. If no controller is active, a request waits for one.
+// The interface for a broker's requests to the active controller (KIP-631). The caller decides when to send the
+// requests, and interprets the responses. The code in lib/node implements this interface, and connects to the active
+// controller. If no controller is active, a request waits for one.
 //
 // An error passed to `done` applies to the whole request. If the controller refused the request, KafkaErrorOf(status)
 // returns the Kafka error code.

@@ -12,10 +12,3 @@ quorate_room(requests_core
   PRIVATE_DEPENDS quorate::admin_proto)
 quorate_optimize_lightly(quorate_requests_core)
 target_compile_options(quorate_admin_proto PRIVATE $<$<CONFIG:Release>:-O1>)
-if(NOT QUORATE_NODE)
-  return()
-endif()
-
-# requests: the admin service of a quorum without a controller, which forwards over gRPC.
-quorate_room(requests SOURCES ../../broker/quorum_admin/admin_commands.cc ../../broker/quorum_admin/quorum_admin.cc DEPENDS quorate::grpc quorate::requests_core)
-quorate_optimize_lightly(quorate_requests)

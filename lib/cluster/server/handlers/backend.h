@@ -6,8 +6,7 @@
 //   ServeBrokerApis({.cluster_id = …, .self = …, .requests = …, .clock = …}, &table);
 //
 // Each API's handler is in a file named after the API. A few closely related APIs share a file, such as acls.cc. The
-// file list_groups.cc defines ServeListGroups, and so on. The generated header cluster/server/handlers/all.h declares
-// these functions.
+// file list_groups.cc defines ServeListGroups, and so on. Each layer's generated header all.h declares these functions.
 //
 // Threads: the table is filled before the server starts. The handlers run on any thread.
 #ifndef QUORATE_CLUSTER_SERVER_HANDLERS_BACKEND_H_
