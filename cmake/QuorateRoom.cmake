@@ -313,7 +313,7 @@ function(quorate_test_of_files test program)
   set_tests_properties(${test} PROPERTIES FAIL_REGULAR_EXPRESSION "No tests ran")
 endfunction()
 
-# The test <name>, in the program tests/<name>/test_<name> with Catch2's main. With PROGRAM its files join that folder's
+# The test <name>, in the build's program tests/<name>/test_<name> with Catch2's main. With PROGRAM its files join that
 # program instead: neighbours that are compiled as one instantiate their templates once. LABELS select what a short run
 # leaves out. With PARTS, each <part>_test.cc is a test <PREFIX><part> of its own, and SOURCES only support them.
 function(quorate_test name)

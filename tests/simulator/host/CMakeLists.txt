@@ -1,0 +1,37 @@
+# The objects with hooks and seeded bugs come before the libraries, so the linker never uses their normal versions.
+quorate_simulated(quorate_multiraft_simulated PARTS_OF multiraft DEPENDS quorate::multiraft)
+add_executable(quorate-host-sim sim_checks.cc sim_faults.cc sim_load.cc sim_main.cc sim_sickness.cc sim_world.cc
+  budget_scenes.cc budget_world.cc
+  ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc
+  $<TARGET_OBJECTS:quorate_simulated> $<TARGET_OBJECTS:quorate_multiraft_simulated>)
+target_compile_definitions(quorate-host-sim PRIVATE QUORATE_SIMULATION)
+target_include_directories(quorate-host-sim PRIVATE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(quorate-host-sim PRIVATE quorate::multiraft quorate::testing quorate_flags quorate_build_flags)
+quorate_optimize_lightly(quorate-host-sim)
+
+add_test(NAME host_simulator COMMAND quorate-host-sim --first 1 --last 4 --twice)
+add_test(NAME host_simulator_long COMMAND quorate-host-sim --first 5 --last 20 --twice)
+# This seed makes needless fetches at the highest rate.
+add_test(NAME host_simulator_fetches COMMAND quorate-host-sim --first 7206)
+add_test(NAME host_simulator_mutants COMMAND quorate-host-sim --mutants)
+set_tests_properties(host_simulator host_simulator_fetches PROPERTIES LABELS simulator)
+set_tests_properties(host_simulator_mutants PROPERTIES LABELS "simulator;mutants")
+set_tests_properties(host_simulator_long PROPERTIES LABELS "simulator;long")
+quorate_timeout("host_simulator;host_simulator_fetches;host_simulator_long;host_simulator_mutants" 600)
+
+add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
+add_test(NAME host_simulator_slow_voter COMMAND quorate-host-sim --sick --first 7349)
+set_tests_properties(host_simulator_sick host_simulator_slow_voter PROPERTIES LABELS simulator)
+quorate_timeout("host_simulator_sick;host_simulator_slow_voter" 600)
+add_test(NAME host_simulator_load COMMAND quorate-host-sim --load --first 0 --last 13)
+add_test(NAME host_simulator_uneven COMMAND quorate-host-sim --uneven-load --first 0 --last 7)
+# In this seed, one group's follower is ready for three seconds by chance.
+add_test(NAME host_simulator_uneven_chance COMMAND quorate-host-sim --uneven-load --first 15)
+# In this one, a single group is left at the end of each pause.
+add_test(NAME host_simulator_uneven_tail COMMAND quorate-host-sim --uneven-load --first 270104000302)
+set(loads host_simulator_load host_simulator_uneven host_simulator_uneven_chance host_simulator_uneven_tail)
+set_tests_properties(${loads} PROPERTIES LABELS simulator)
+quorate_timeout("${loads}" 600)
+add_test(NAME host_simulator_budgets COMMAND quorate-host-sim --budgets --first 1 --last 18)
+set_tests_properties(host_simulator_budgets PROPERTIES LABELS simulator)
+quorate_timeout(host_simulator_budgets 600)
