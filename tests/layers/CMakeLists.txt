@@ -1,5 +1,5 @@
-# Proves that each layer builds and links without those above it (lib/README.md).
-if(NOT TARGET quorate_node OR NOT QUORATE_BUILD_EXAMPLES)
+# Proves that the folders show the layers, and that each layer links without those above it (lib/README.md).
+if(NOT TARGET quorate_node)
   return()
 endif()
 
@@ -16,6 +16,12 @@ endforeach()
 set(libraries ${CMAKE_CURRENT_BINARY_DIR}/libraries-$<CONFIG>.txt)
 file(GENERATE OUTPUT ${libraries} CONTENT "${rows}")
 
+add_test(NAME layout COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_layout.py ${libraries})
+quorate_timeout(layout 120)
+
+if(NOT QUORATE_BUILD_EXAMPLES)
+  return()
+endif()
 add_test(NAME layers COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_layers.py ${CMAKE_NM} ${libraries}
   $<TARGET_FILE:partitioned_workers> $<TARGET_FILE:embedded_service>)
 quorate_timeout(layers 300)

@@ -21,9 +21,7 @@ BROKER_LIBRARIES = [
     *(f"^quorate::{name}$" for name in ("journal", "groups", "transactions", "shares", "broker", "wire", "oauth")),
     "gRPC::", "LIBSNAPPY", "LIBLZ4", "LIBZSTD", "LIBJANSSON",
 ]
-BROKER_HEADERS = ["^journal/", "^groups/", "^transactions/", "^shares/", "^oauth/", "^transport/grpc_",
-                  "^wire/compression", "^wire/record", "^broker/partition", r"^broker/replicas\.h",
-                  "^broker/coordinator/"]
+BROKER_HEADERS = ["^broker/", "^transport/grpc_"]
 # These are mangled names. zlib's deflate is allowed, because it compresses the status page.
 BROKER_SYMBOLS = ["7quorate7journal", "7quorate6groups", "7quorate12transactions", "7quorate6shares", "7quorate5oauth",
                   "^_ZN4grpc", "^_ZN6snappy", "^LZ4F_", "^ZSTD_", "^inflate", "^json_"]

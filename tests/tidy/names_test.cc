@@ -16,9 +16,32 @@ namespace {
 
 // The folders that have no unity build.
 const std::set<std::string> kApart = {"tests/fuzz", "tests/install"};
-// The folders that share a unity build with lib/node.
-const std::set<std::string> kBuiltWithNode = {"lib/cluster/auth", "lib/cluster/health/monitor", "lib/cluster/reports",
-                                              "lib/node/test_cluster", "lib/node/transfer"};
+// The folders in which each subfolder is a module.
+const std::set<std::string> kOfModules = {"lib/cluster", "lib/broker",      "tests/cluster",   "tests/broker",
+                                          "tests/node",  "tests/processes", "tests/simulator", "tests/service"};
+// The folders whose module doesn't follow from their path, and the module whose unity build they are in.
+const std::map<std::string, std::string> kBuiltWith = {{"lib/net/http", "lib/net/http"},
+                                                       {"lib/cluster/auth", "lib/node"},
+                                                       {"lib/cluster/health/monitor", "lib/node"},
+                                                       {"lib/cluster/reports", "lib/node"},
+                                                       {"lib/broker/reports", "lib/node"},
+                                                       {"lib/cluster/replication", "lib/cluster/registration"},
+                                                       {"lib/broker/coordinator", "lib/broker/replicas"},
+                                                       {"lib/broker/replication", "lib/broker/replicas"},
+                                                       {"lib/broker/serve", "lib/broker/replicas"},
+                                                       {"lib/broker/share_delivery", "lib/broker/replicas"},
+                                                       {"tests/cluster/client", "tests/broker/client"},
+                                                       {"tests/cluster/replication", "tests/broker"},
+                                                       {"tests/cluster/sharded_state", "tests/cluster/data_plane"},
+                                                       {"tests/broker/batches", "tests/wire"},
+                                                       {"tests/broker/coordinator", "tests/broker"},
+                                                       {"tests/broker/handlers", "tests/cluster/server"},
+                                                       {"tests/broker/quorum_admin", "tests/cluster/requests"},
+                                                       {"tests/broker/replicas", "tests/broker"},
+                                                       {"tests/broker/replication", "tests/broker"},
+                                                       {"tests/broker/serve", "tests/broker"},
+                                                       {"tests/broker/share_delivery", "tests/broker"},
+                                                       {"tests/net/http", "tests/cluster/health"}};
 
 // Extracts the parameter types: "const std::string& name, int count = 1)…" gives "const std::string&,int,".
 std::string ParameterTypes(const std::string& from) {
@@ -81,9 +104,13 @@ std::map<std::string, std::set<std::string>> NamesOf(const SourceFile& file) {
   return names;
 }
 
-std::string FolderOf(const std::string& path) {
-  const std::string folder = path.substr(0, path.find('/', path.find('/') + 1));
-  return kBuiltWithNode.contains(folder) ? "lib/node" : folder;
+std::string ModuleOf(const std::string& path) {
+  for (const auto& [folder, host] : kBuiltWith) {
+    if (path.starts_with(folder + "/")) return host;
+  }
+  const size_t second = path.find('/', path.find('/') + 1);
+  const size_t third = path.find('/', second + 1);
+  return path.substr(0, kOfModules.contains(path.substr(0, second)) && third != std::string::npos ? third : second);
 }
 
 struct Seen {
@@ -116,9 +143,9 @@ std::vector<std::string> Collisions(const std::vector<SourceFile>& files) {
   std::map<std::string, std::vector<Seen>> seen;  // by module and name
   std::vector<std::string> collisions;
   for (const SourceFile& file : files) {
-    if (kApart.contains(FolderOf(file.path))) continue;
+    if (kApart.contains(ModuleOf(file.path))) continue;
     for (const auto& [name, as] : NamesOf(file)) {
-      std::vector<Seen>& others = seen[FolderOf(file.path) + " " + name];
+      std::vector<Seen>& others = seen[ModuleOf(file.path) + " " + name];
       const Seen now{&file, as};
       for (const Seen& other : others) {
         if (Collide(now, other)) collisions.push_back(name + " in " + other.file->path + " and " + file.path);

@@ -1,7 +1,7 @@
 // The rooms of lib/ depend downwards only (docs/internals/architecture.md). Read off the includes, so that a shortcut
 // is found by the build and not by whoever has to untangle it.
 #include <algorithm>
-#include <map>
+#include <cstddef>
 #include <set>
 #include <string>
 #include <vector>
@@ -12,74 +12,83 @@
 namespace quorate::tidy {
 namespace {
 
-// From the ground up. A room may include headers of those before it, and of itself.
+// From the ground up. A room may include headers of those before it, and of itself. A folder that isn't listed belongs
+// to the room around it.
 const std::vector<std::string> kRooms = {
     // For all layers.
-    "base", "wire", "security", "net", "oauth",
+    "base", "security", "net",
     // The consensus layer.
-    "raft", "storage", "transport", "quorum", "service", "multiraft", "databases", "testing",
+    "raft", "storage", "transport", "quorum", "service", "service/databases", "multiraft", "testing",
     // The cluster layer.
-    "config", "metadata", "controller", "requests",
-    // The broker layer, and the rooms that it shares with the cluster layer. tests/layers checks their files.
-    "journal", "partition", "groups", "transactions", "shares", "broker", "client", "kafka",
-    // The whole node.
-    "http", "auth", "reports", "shards", "raft_topics", "monitor", "node", "transfer", "test_cluster", "cli"};
+    "wire", "config", "metadata", "controller", "cluster/requests", "cluster/partition", "cluster/registration",
+    "cluster/replication", "cluster/client", "cluster/server", "cluster/health", "cluster/auth", "cluster/reports",
+    "cluster/data_plane", "cluster/sharded_state", "cluster/health/monitor",
+    // The broker layer.
+    "broker/batches", "broker/oauth", "broker/journal", "broker/groups", "broker/transactions", "broker/shares",
+    "broker", "broker/quorum_admin", "broker/client", "broker/handlers", "broker/reports",
+    // The wiring.
+    "node", "node/transfer", "node/test_cluster", "cli"};
 
-// What a room may not know although it lies below it.
-const std::map<std::string, std::set<std::string>> kStrangers = {
-    {"raft", {"wire", "security", "net"}},
-    {"oauth", {"wire"}},
-    {"storage", {"raft", "wire", "security", "net"}},
-    {"security", {"wire"}},
-    {"net", {"wire"}},
-    {"transport", {"raft", "storage", "wire"}},
-    {"quorum", {"net", "wire"}},
-    {"service", {"raft", "storage", "wire"}},
-    {"multiraft", {"net", "wire"}},
-    {"testing", {"net", "service", "wire"}},
-    {"metadata", {"raft", "storage", "net", "transport", "quorum", "service", "testing", "config"}},
-    {"controller", {"raft", "storage", "net", "transport", "quorum", "service", "testing"}},
-    {"journal",
-     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "requests"}},
-    {"partition",
-     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "requests",
-      "journal"}},
-    {"groups",
-     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "requests",
-      "journal"}},
-    {"transactions",
-     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller", "requests", "journal",
-      "groups"}},
-    {"shares",
-     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller", "requests", "journal",
-      "partition", "groups", "transactions"}},
-    {"broker", {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller", "requests"}},
-    {"config", {"raft", "storage", "net", "transport", "quorum", "service", "testing"}},
-    {"requests", {"raft", "storage", "net", "testing"}},
-    {"client", {"raft", "storage", "service", "testing", "journal", "partition", "groups", "transactions", "broker"}},
-    {"kafka", {"raft", "storage", "transport", "quorum", "service", "testing", "journal", "partition"}},
-    // It knows only snapshots of state, such as metadata images.
-    {"http",
-     {"wire", "raft", "storage", "transport", "quorum", "service", "testing", "config", "controller", "journal",
-      "partition", "groups", "transactions", "broker", "requests", "client", "kafka"}},
-    {"auth", {"raft", "journal", "partition", "groups", "transactions", "broker", "client", "kafka"}},
-    {"reports", {"raft", "storage", "quorum", "auth"}},
-    {"shards", {"raft", "storage", "quorum", "journal", "groups", "transactions", "client", "kafka", "auth"}},
-    {"monitor", {"raft", "storage", "quorum", "journal", "partition", "groups", "transactions", "broker", "kafka"}},
-    {"test_cluster", {"transfer"}},
+struct Strangers {
+  std::set<std::string> rooms;
+  std::set<std::string> to;
 };
 
-int Height(const std::string& room) {
-  const auto found = std::find(kRooms.begin(), kRooms.end(), room);
-  return found == kRooms.end() ? -1 : static_cast<int>(found - kRooms.begin());
-}
+// What rooms may not know although it lies below them.
+const std::vector<Strangers> kStrangers = {
+    {{"raft", "storage"}, {"security", "net"}},
+    {{"storage", "transport", "service"}, {"raft"}},
+    {{"transport", "service"}, {"storage"}},
+    {{"quorum", "multiraft", "testing"}, {"net"}},
+    {{"testing"}, {"service"}},
+    {{"wire", "config", "metadata", "controller", "cluster/partition", "cluster/registration", "cluster/replication",
+      "broker/batches", "broker/journal", "broker/groups", "broker/transactions", "broker/shares", "broker"},
+     {"net", "raft", "storage", "transport", "quorum", "service", "multiraft", "testing"}},
+    {{"metadata"}, {"config"}},
+    {{"cluster/requests"}, {"raft", "storage", "net", "testing"}},
+    {{"cluster/partition", "broker/batches", "broker/oauth", "broker/journal", "broker/groups"}, {"metadata"}},
+    {{"cluster/partition", "cluster/registration", "cluster/replication", "broker/batches", "broker/oauth",
+      "broker/journal", "broker/groups", "broker/transactions", "broker/shares", "broker"},
+     {"controller", "cluster/requests", "cluster/client", "cluster/server", "cluster/health", "cluster/auth",
+      "cluster/reports", "cluster/data_plane", "cluster/sharded_state", "cluster/health/monitor"}},
+    {{"broker/batches", "broker/oauth", "broker/journal", "broker/groups", "broker/transactions", "broker/shares",
+      "cluster/client", "broker/client", "cluster/auth", "cluster/health/monitor"},
+     {"cluster/partition", "cluster/registration", "cluster/replication"}},
+    {{"broker/groups", "broker/transactions", "broker/shares"}, {"broker/journal"}},
+    {{"broker/transactions", "broker/shares"}, {"broker/groups"}},
+    {{"broker/shares"}, {"broker/transactions"}},
+    {{"broker/oauth"}, {"raft", "storage", "transport", "quorum", "service", "testing", "wire"}},
+    {{"cluster/client", "broker/client", "broker/quorum_admin"},
+     {"raft", "storage", "service", "testing", "broker/journal", "broker/groups", "broker/transactions", "broker"}},
+    {{"cluster/server", "broker/handlers"},
+     {"raft", "storage", "transport", "quorum", "service", "testing", "cluster/partition", "broker/journal"}},
+    // It knows only snapshots of state, such as metadata images.
+    {{"cluster/health"},
+     {"raft", "storage", "transport", "quorum", "service", "testing", "wire", "config", "controller",
+      "cluster/requests", "cluster/partition", "cluster/registration", "cluster/replication", "cluster/client",
+      "cluster/server"}},
+    {{"cluster/auth"}, {"raft", "cluster/client", "cluster/server"}},
+    {{"cluster/reports", "broker/reports", "cluster/data_plane", "cluster/health/monitor"},
+     {"raft", "storage", "quorum"}},
+    {{"cluster/reports", "broker/reports", "cluster/data_plane"}, {"cluster/auth"}},
+    {{"cluster/data_plane"}, {"cluster/client", "cluster/server"}},
+    {{"cluster/health/monitor"}, {"cluster/server"}},
+    {{"node/test_cluster"}, {"node/transfer"}},
+};
+
+bool StartsWith(const std::string& text, const std::string& prefix) { return text.rfind(prefix, 0) == 0; }
+
+ptrdiff_t Height(const std::string& room) { return std::find(kRooms.begin(), kRooms.end(), room) - kRooms.begin(); }
 
 // "raft" for "raft/votes.h", and for its own public headers, "quorate/raft/core.h"; empty for a header that is no
 // room's.
 std::string RoomOf(std::string include) {
-  if (include.rfind("quorate/raft/", 0) == 0) include = include.substr(8);
-  const std::string first = include.substr(0, include.find('/'));
-  return Height(first) >= 0 && include.find('/') != std::string::npos ? first : "";
+  if (StartsWith(include, "quorate/raft/")) include = include.substr(8);
+  std::string innermost;
+  for (const std::string& room : kRooms) {
+    if (room.size() > innermost.size() && StartsWith(include, room + "/")) innermost = room;
+  }
+  return innermost;
 }
 
 // Why `room` may not include `include`; empty when it may.
@@ -88,13 +97,14 @@ std::string Objection(const std::string& room, const std::string& include) {
   if (other.empty() || other == room) return "";
   if (Height(other) > Height(room)) return "lies above it";
   if (room == "cli") return "is private, and the program is built from the public headers alone";
-  if (other == "oauth" && room != "client" && room != "auth") return "would add its libraries to the room's";
-  const auto strangers = kStrangers.find(room);
-  if (strangers != kStrangers.end() && strangers->second.contains(other)) return "is none of its business";
+  if (other == "broker/oauth" && room != "broker/client" && room != "node") {
+    return "would add its libraries to the room's";
+  }
+  for (const Strangers& strangers : kStrangers) {
+    if (strangers.rooms.contains(room) && strangers.to.contains(other)) return "is none of its business";
+  }
   return "";
 }
-
-bool StartsWith(const std::string& text, const std::string& prefix) { return text.rfind(prefix, 0) == 0; }
 
 TEST_CASE("Rooms include only rooms below them", "[tidy]") {
   const std::vector<SourceFile> files = ReadSources({"lib"});
@@ -120,6 +130,8 @@ TEST_CASE("The rule itself tells right from wrong", "[tidy]") {
   CHECK_FALSE(Objection("storage", "quorate/raft/core.h").empty());
   CHECK_FALSE(Objection("broker", "controller/topics.h").empty());
   CHECK_FALSE(Objection("node", "node/test_cluster/cluster_faults.h").empty());
+  CHECK_FALSE(Objection("cluster/server", "broker/groups/requests.h").empty());
+  CHECK_FALSE(Objection("broker/journal", "broker/replicas/partition.h").empty());
   CHECK_FALSE(Objection("cli", "node/properties.h").empty());
 }
 
@@ -154,8 +166,8 @@ TEST_CASE("No header includes gRPC or protobuf, but those that only .cc files in
 TEST_CASE("Pure rooms include nothing that blocks, waits or draws lots", "[tidy]") {
   const std::set<std::string> banned = {"<thread>", "<mutex>",   "<condition_variable>", "<future>", "<chrono>",
                                         "<random>", "<fstream>", "<iostream>",           "<ctime>",  "<unistd.h>"};
-  for (const SourceFile& file : ReadSources(
-           {"lib/raft", "lib/controller", "lib/metadata", "lib/wire", "lib/cluster/partition", "lib/broker/groups"})) {
+  for (const SourceFile& file : ReadSources({"lib/raft", "lib/controller", "lib/metadata", "lib/wire",
+                                             "lib/broker/batches", "lib/cluster/partition", "lib/broker/groups"})) {
     for (const Include& include : IncludesOf(file)) {
       INFO(file.path << ":" << include.line);
       CHECK_FALSE((include.angled && banned.contains("<" + include.target + ">")));
