@@ -1,5 +1,5 @@
-// The classes in lib/wire check their preconditions at every call. These tests violate the preconditions on purpose,
-// and expect those checks to fail.
+// The classes of the wire format check their preconditions at every call. These tests violate the preconditions on
+// purpose, and expect those checks to fail.
 #include <string>
 
 #include "broker/batches/batch_builder.h"
