@@ -6,7 +6,7 @@
 //   const Access access = authorizer->AccessOf(context, "Fetch");
 //   if (!access.Demand(AclOperation::kRead, Resource::Topic(name))) …   // refused, and logged
 //
-// The permissions that each API requires are defined in kafka/handlers/ and requests/admin/.
+// The permissions that each API requires are defined beside its handler, or in cluster/requests/admin/.
 //
 // Thread-safe.
 #ifndef QUORATE_SECURITY_AUTHORIZER_H_

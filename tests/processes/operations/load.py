@@ -1,4 +1,4 @@
-"""Runs tests/processes/kafka_clients/steady_producer.py, an idempotent producer with a steady rate, in the background of a test."""
+"""Runs ../kafka_clients/steady_producer.py, an idempotent producer with a steady rate, in the background."""
 
 import subprocess
 import sys
