@@ -52,6 +52,7 @@ class HostBudget final : public quorum::HostResources {
 
   // ---- HostResources ----
   bool MayLog() override;
+  uint64_t RoomForPush(uint64_t bytes) override { return disk_.RoomForPush(bytes); }
   absl::Status AdmitToDisk(size_t bytes, bool frees_space) override;
   absl::Status AdmitToVoters(absl::Span<const Voter> voters) override;
   absl::Status TakeDisk(uint64_t bytes) override;

@@ -73,6 +73,11 @@ bool HostDisk::TakesRecords() {
   return written() < takes_records_until_;
 }
 
+// A large block can take twice its size, and must leave the cleaner's room.
+uint64_t HostDisk::RoomForPush(uint64_t bytes) const {
+  return written() + bytes < roomy_until_ ? bytes : std::min(bytes, FreeAbove(kLeftByCleaner) / 2);
+}
+
 absl::Status HostDisk::Admit(uint64_t bytes, bool frees_space) {
   if (written() + bytes < roomy_until_) return absl::OkStatus();
   MeasureIfOutdated();

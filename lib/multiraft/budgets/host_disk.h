@@ -45,6 +45,7 @@ class HostDisk {
   void MeasureSoon();
 
   bool TakesRecords();
+  [[nodiscard]] uint64_t RoomForPush(uint64_t bytes) const;
   absl::Status Admit(uint64_t bytes, bool frees_space);
   absl::Status TakeForSnapshot(uint64_t bytes);
   [[nodiscard]] uint64_t RoomForCleaner();

@@ -8,25 +8,51 @@
 #include "raft/control_records.h"
 
 namespace quorate::quorum {
+namespace {
+
+constexpr absl::Duration kAskAgainAfter = absl::Milliseconds(250);
+
+}  // namespace
 
 // M-180: the quorum's own records pass, so that a full host still helps to elect leaders and to move groups.
 bool HostIntake::Admits(const Message& message) {
   const auto* const push = std::get_if<FetchResponse>(&message.body);
-  if (push != nullptr && push->batches.empty() && !context_.turns.Awaits(Work::kFetch)) {
+  if (push != nullptr && push->batches.empty() && !awaits_room_ && !context_.turns.Awaits(Work::kFetch)) {
     // A full host begins no download, and a checkpoint for it would only hold one of its leader's turns.
     const bool declines = push->snapshot.has_value() && !downloads_ &&
                           !context_.tenancy->resources().AdmitToDisk(0, /*frees_space=*/false).ok();
-    context_.core->SetDiskRoom(context_.Now(), /*is_full=*/false, declines ? 0 : UINT32_MAX);
+    SetCredit(declines ? 0 : UINT32_MAX);
   }
   if (push == nullptr || std::ranges::none_of(push->batches, raft::CarriesData)) return true;
-  if (!context_.fault.ok() || context_.tenancy->resources().MayLog()) return true;
-  // Each change of the credit opens a new session, in which the leader goes on from this log's end.
-  context_.core->SetDiskRoom(context_.Now(), /*is_full=*/false, 0);
-  context_.turns.Take(Work::kFetch, [this] {
-    context_.turns.End(Work::kFetch);
-    context_.core->SetDiskRoom(context_.Now(), /*is_full=*/false, UINT32_MAX);
+  if (!context_.fault.ok()) return true;
+  HostResources& host = context_.tenancy->resources();
+  if (!host.MayLog()) {
+    SetCredit(0);
+    context_.turns.Take(Work::kFetch, [this] {
+      context_.turns.End(Work::kFetch);
+      SetCredit(UINT32_MAX);
+    });
+    return false;
+  }
+  uint64_t bytes = 0;
+  for (const Batch& batch : push->batches) bytes += batch.size();
+  const uint64_t room = host.RoomForPush(bytes);
+  if (room < bytes) AskForLess(room);
+  return room == bytes;
+}
+
+// Each change of the credit opens a new session, in which the leader goes on from this log's end.
+void HostIntake::SetCredit(uint32_t bytes) { context_.core->SetDiskRoom(context_.Now(), /*is_full=*/false, bytes); }
+
+// A leader sends one batch whatever the credit, so without the wait, a batch that never fits would be sent in a loop.
+void HostIntake::AskForLess(uint64_t room) {
+  SetCredit(0);
+  if (std::exchange(awaits_room_, true)) return;
+  context_.RunLater(kAskAgainAfter, [this, room] {
+    awaits_room_ = false;
+    if (context_.fault.ok() && !context_.turns.Awaits(Work::kFetch))
+      SetCredit(static_cast<uint32_t>(std::max<uint64_t>(room / 2, 1)));
   });
-  return false;
 }
 
 void HostIntake::QueueDownload(raft::Effects& effects) {

@@ -4,13 +4,15 @@
 // that, because thousands of groups may use theirs at once.
 //
 // While the host's log takes no records, the first push is turned away, and the follower fetches with a credit of zero
-// until there is room. A download of a snapshot waits for its turn before it asks for the first piece. To Raft, both
-// are messages that are lost or late.
+// until there is room. A push that is too large for the disk is turned away too, and a smaller one asked for. A
+// download of a snapshot waits for its turn before it asks for the first piece. To Raft, these are messages that are
+// lost or late.
 //
 // Only for an engine with a tenancy. All calls must run on its strand (its serial executor).
 #ifndef QUORATE_QUORUM_TENANCY_HOST_INTAKE_H_
 #define QUORATE_QUORUM_TENANCY_HOST_INTAKE_H_
 
+#include <cstdint>
 #include <memory>
 
 #include "quorum/engine_context.h"
@@ -27,6 +29,8 @@ class HostIntake {
   void QueueDownload(raft::Effects& effects);
 
  private:
+  void SetCredit(uint32_t bytes);
+  void AskForLess(uint64_t room);
   void EndDownloadIfIdle();
 
   EngineContext& context_;
@@ -35,6 +39,7 @@ class HostIntake {
   Instant moved_at_;
   bool downloads_ = false;  // a request has left in the present turn
   bool watches_idleness_ = false;
+  bool awaits_room_ = false;
 };
 
 }  // namespace quorate::quorum

@@ -49,6 +49,8 @@ class HostResources {
 
   // Whether the log takes records now. If not, wait for a turn of kAppend or kFetch.
   virtual bool MayLog() = 0;
+  // How many of a push's `bytes` fit on the disk. One push to a follower that lags can exceed a small reserve.
+  virtual uint64_t RoomForPush(uint64_t bytes) = 0;
   // As DiskRoom::Admit, for the host's disk.
   virtual absl::Status AdmitToDisk(size_t bytes, bool frees_space) = 0;
   // Fails with kDiskFull if so many of these voters' hosts take no records that nothing can commit.

@@ -13,11 +13,13 @@ add_test(NAME host_simulator COMMAND quorate-host-sim --first 1 --last 4 --twice
 add_test(NAME host_simulator_long COMMAND quorate-host-sim --first 5 --last 20 --twice)
 # This seed makes needless fetches at the highest rate.
 add_test(NAME host_simulator_fetches COMMAND quorate-host-sim --first 7206)
+# In this one, a follower that lags gets a push that is larger than its disk's free space.
+add_test(NAME host_simulator_large_push COMMAND quorate-host-sim --first 270105001707)
 add_test(NAME host_simulator_mutants COMMAND quorate-host-sim --mutants)
-set_tests_properties(host_simulator host_simulator_fetches PROPERTIES LABELS simulator)
+set_tests_properties(host_simulator host_simulator_fetches host_simulator_large_push PROPERTIES LABELS simulator)
 set_tests_properties(host_simulator_mutants PROPERTIES LABELS "simulator;mutants")
 set_tests_properties(host_simulator_long PROPERTIES LABELS "simulator;long")
-quorate_timeout("host_simulator;host_simulator_fetches;host_simulator_long;host_simulator_mutants" 600)
+quorate_timeout("host_simulator;host_simulator_fetches;host_simulator_large_push;host_simulator_long;host_simulator_mutants" 600)
 
 add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
 add_test(NAME host_simulator_slow_voter COMMAND quorate-host-sim --sick --first 7349)
