@@ -69,10 +69,18 @@ bool Admission::PausesWithHost() const {
          !context_.tenancy->resources().IsAwaited(Work::kWindow);
 }
 
+// A group that all voters have caught up with goes on. The others' backlog may be that of one group, on one thread.
+bool Admission::HasBacklog() const {
+  return !batches_.empty() ||
+         std::ranges::any_of(context_.core->Progress(), [this](const raft::ReplicaProgress& replica) {
+           return replica.busy && IsVoterIn(*context_.core, replica.key);
+         });
+}
+
 // A full window opens when it is half empty. Its next batch then keeps a follower of similar speed long enough to say
 // that it is busy, and the leader doesn't take itself for the slow one.
 Workload Admission::OwnRoom(Instant now) {
-  if (awaits_follower_ || PausesWithHost()) return {};
+  if (awaits_follower_ || (PausesWithHost() && HasBacklog())) return {};
   if (batches_.empty()) window_.ForgetIfIdle(now);
   if (committed_ < batches_.size() && now - batches_[committed_].trip.appended_at > kUncommittedMax) return {};
   const Workload limit = Limit();

@@ -60,6 +60,7 @@ class Admission {
   [[nodiscard]] SharedWindow* shared() const;  // null outside a host
   [[nodiscard]] Workload Limit() const;
   [[nodiscard]] bool PausesWithHost() const;
+  [[nodiscard]] bool HasBacklog() const;
   Workload OwnRoom(Instant now);
   Workload RoomOnHost(Instant now);
   void FinishBatches(Offset applied);
