@@ -301,7 +301,14 @@ void Membership::AppendVoters(Leader& role) {
   VoterChange recorded = role.change->change;
   // A host deletes a replaced replica that returns, and joins with a new one. The old one must not vote meanwhile.
   if (state_.config.links_are_monitored) recorded.automatic = false;
-  const std::string record = EncodeVoters(Changed(state_.voters_in_force(), recorded));
+  VoterSet next = Changed(state_.voters_in_force(), recorded);
+  // M-48: until a removal is committed, half of the even number that it leaves may commit with the removed voter.
+  if (recorded.kind == VoterChange::Kind::kRemove && next.size() % 2 == 0 && state_.config.keeps_history) {
+    QuorumNotes notes = next.notes();
+    notes.may_grow = true;
+    next = VoterSet(next.voters(), next.removed(), notes);
+  }
+  const std::string record = EncodeVoters(next);
   const absl::string_view view = record;
   const absl::StatusOr<Offset> offset =
       leading_.AppendAsLeader(role, BatchKind::kControl, absl::MakeConstSpan(&view, 1), /*wall_ms=*/0);

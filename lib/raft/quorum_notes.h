@@ -48,7 +48,7 @@ struct QuorumNotes {
   bool is_closed = false;                 // SetVoters has chosen the members, so no other node joins by itself (M-113)
   bool state_precedes_log = false;        // M-90: the quorum began with data that no record contains
   bool awaits_majority = false;           // M-94: too few of the listed members have the restored state
-  bool may_grow = false;                  // M-48: the next voters record may add a voter to an even number
+  bool may_grow = false;                  // M-48: half of these voters may commit with one that isn't listed
   Epoch sessions_end = {};                // M-95: the epoch that begins by ending all client sessions; 0: none
   friend bool operator==(const QuorumNotes&, const QuorumNotes&) = default;
 };

@@ -65,7 +65,7 @@ bool GrantsVote(const CoreState& state, const Message& message, const VoteReques
 }
 
 size_t BlankVotersThatBlock(const VoterSet& voters) {
-  // M-48: half of these voters may have committed records with a newcomer that this log doesn't know.
+  // M-48: half of these voters may have committed records with a voter that this set lacks.
   return voters.notes().may_grow ? (voters.size() + 1) / 2 : MajorityOf(voters.size());
 }
 

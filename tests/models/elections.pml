@@ -5,8 +5,8 @@
 //
 // Assumes that the founding is over, that a disk keeps all that it has synced or nothing, and that no old copy returns.
 // If voters change, the blank nodes are no majority of the committed ones. While a change is uncommitted, they are a
-// minority of both its old and its new voters, as docs/manual/guarantees.md demands. That lasts as long as any node has
-// the change or can get it, also from a deposed leader. There are no snapshots. raft.inc has the network.
+// minority of both its old and its new voters, as docs/manual/guarantees.md demands. That ends when a later epoch
+// commits, even if a deposed leader still has the change. There are no snapshots. raft.inc has the network.
 //
 // A disk is replaced by two changes, which remove its voter and add it again. The node may be silent in between, and
 // towards older voter sets, so that covers a new directory id too.
@@ -17,6 +17,7 @@
 // small: N=2 EPOCHS=2 RECORDS=2 WIPES=2 CRASHES=1
 // small: N=3 EPOCHS=3 RECORDS=1 WIPES=1
 // small: N=3 EPOCHS=2 SLOTS=4 RECORDS=2 WIPES=1 CHANGES=2 CANDIDATES=2
+// small: N=3 EPOCHS=3 RECORDS=1 WIPES=1 CHANGES=1
 // small: N=4 VOTERS=3 EPOCHS=2 RECORDS=2 WIPES=1 CHANGES=1 CANDIDATES=2 WIPED=4 MOVERS=8
 // small: N=5 EPOCHS=2 SERVING=1 RECORDS=2 WIPES=1 CANDIDATES=2 WIPED=4
 // large: N=2 EPOCHS=4 RECORDS=2 WIPES=2 CRASHES=1
@@ -58,6 +59,8 @@
 //   test: tests/raft/counterexamples_test.cc: M-44: a deposed leader doesn't end the blank state of an observer
 // breaks lost_record: NO_ANNOUNCEMENT N=3 VOTERS=2 EPOCHS=2 RECORDS=1 WIPES=1 CHANGES=1 CANDIDATES=2
 //   test: tests/raft/counterexamples_test.cc: M-48: a blank voter doesn't elect one that has missed the third voter
+// breaks two_leaders: NO_NOTE_IN_REMOVAL N=3 EPOCHS=3 RECORDS=1 WIPES=1 CHANGES=1
+//   test: tests/raft/counterexamples_test.cc: M-48: a blank voter doesn't elect a deposed leader that has removed the third voter
 // breaks replaced: REACH N=3 EPOCHS=1 SLOTS=4 RECORDS=2 WIPES=1 CHANGES=2 MOVERS=4
 //   test: tests/scenarios/membership/a_disk_is_replaced.txt
 #include "raft.inc"
@@ -85,7 +88,7 @@ inline forget_admission() { older[me] = 0; confirmed[me] = 0; admitted[me] = 0; 
 #endif
 
 // ---- Whether the grants elect (M-43, M-48) ----
-#define GROWS ((records[me] & announcements) > (records[me] & (changes | withdrawals)))
+#define GROWS ((records[me] & announcements) > (records[me] & (changes & ~announcements | withdrawals)))
 #define IS_MINORITY(set, whole) (2 * COUNT((set) & (whole)) < COUNT(whole))
 #define HAS_SOUND_MAJORITY IS_MAJORITY(grants[me] & ~blank_grants[me], voters[me])
 #ifdef NO_DISCOUNT
@@ -115,6 +118,14 @@ inline forget_admission() { older[me] = 0; confirmed[me] = 0; admitted[me] = 0; 
 #define MAY_ADD(n) (n != me && !MUST_ANNOUNCE && INCLUDES(committed[epoch[me]], records[me] & (announcements | withdrawals)))
 #define MAY_CHANGE(n) (MAY_TOGGLE(n) && IS_READY && (HAS(voters[me], n) || MAY_ADD(n)) && TOLERATES(blank, voters[me], BIT(n)))
 
+inline change(n) {
+#ifndef NO_NOTE_IN_REMOVAL
+  j = NEXT_SLOT(records[me], epoch[me]);
+  announcements = announcements | (HAS(voters[me], n) && COUNT(voters[me]) % 2 -> BIT(j) : 0);
+#endif
+  appends++; changes_made++; write(BIT(n))
+}
+
 // ---- Whether a disk may be lost ----
 #define TOLERATES(lost, set, toggled) (IS_MINORITY(lost, set) && IS_MINORITY(lost, (set) ^ (toggled)))
 
@@ -126,6 +137,7 @@ inline lose_disk() {
   for (j : 0 .. EPOCHS * SLOTS - 1) {
     is_open = false;
     for (i : 0 .. N - 1) { is_open = is_open || HAS(records[i], j) || epoch[i] <= EPOCH_OF(j) }
+    for (i : 1 .. EPOCHS) { is_open = is_open && (i <= EPOCH_OF(j) || !committed[i]) }
     if
     :: is_open && HAS(changes & ~ALL_COMMITTED, j) ->
       voters_of(THROUGH(written[EPOCH_OF(j)], j));
@@ -200,7 +212,7 @@ active [N] proctype node() {
   :: d_step { HAS(candidates, me) && WINS -> win() }
   :: d_step { MAY_APPEND -> appends++; write(0) }
 #if CHANGES
-  :: atomic { PICK(MAY_CHANGE); d_step { appends++; changes_made++; write(BIT(pick)) } }
+  :: atomic { PICK(MAY_CHANGE); d_step { change(pick) } }
   :: d_step { MAY_ANNOUNCE -> ADD(announcements, NEXT_SLOT(records[me], epoch[me])); printf("%d announces growth\n", me); write(0) }
   :: d_step { MAY_APPEND && IS_READY && GROWS -> appends++; ADD(withdrawals, NEXT_SLOT(records[me], epoch[me])); write(0) }
 #endif

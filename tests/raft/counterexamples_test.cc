@@ -130,6 +130,21 @@ TEST_CASE("M-48: a blank voter doesn't elect one that has missed the third voter
   CHECK(quorum.RunUntil({1, 2, 3}, [&] { return quorum.Has(1, "r") && quorum.Has(2, "r"); }));
 }
 
+TEST_CASE("M-48: a blank voter doesn't elect a deposed leader that has removed the third voter", "[raft]") {
+  ScriptedQuorum quorum(3, Founding::kAll);
+  REQUIRE(quorum.Elect(1, {1, 2, 3}));
+  REQUIRE_FALSE(quorum.Change(1, {1}, VoterChange::Kind::kRemove, 3));
+  REQUIRE(quorum.core(1).voters().size() == 2);
+  quorum.Restart(1);
+  REQUIRE(quorum.Elect(2, {2, 3}));
+  REQUIRE(quorum.Write(2, {2, 3}, "r"));
+  quorum.Wipe(2);
+  CHECK_FALSE(quorum.Elect(1, {1, 2}));
+  CHECK_FALSE(quorum.LostRecord());
+  REQUIRE(quorum.Elect(3, {1, 2, 3}));
+  CHECK(quorum.RunUntil({1, 2, 3}, [&] { return quorum.Has(1, "r") && quorum.Has(2, "r"); }));
+}
+
 TEST_CASE("M-48: two voters survive a lost disk again once an addition is given up", "[raft]") {
   ScriptedQuorum quorum(2, Founding::kAll, /*spares=*/1);
   REQUIRE(quorum.Elect(1, {1, 2}));
