@@ -286,6 +286,15 @@ absl::StatusOr<bool> FileLogRepair::Replace(const std::vector<Batch>& batches) {
   return true;
 }
 
+absl::StatusOr<Bytes> FileLogRepair::RemainsAt(Offset begin) {
+  const absl::StatusOr<ClosedLog> log = ClosedLog::Find(place_);
+  if (!log.ok()) return log.status();
+  const absl::StatusOr<SegmentMap> map = log->Map(log->IndexOf(begin));
+  if (!map.ok()) return map.status();
+  const auto gap = std::ranges::find(map->pieces, begin, &SegmentPiece::begin);
+  return gap == map->pieces.end() ? Bytes() : gap->remains;
+}
+
 absl::Status FileLogRepair::MoveStart(LogPosition start) {
   absl::StatusOr<ClosedLog> log = ClosedLog::Find(place_);
   if (!log.ok()) return log.status();

@@ -39,6 +39,9 @@ class FileLogRepair final : public LogRepair {
   // Open.
   absl::StatusOr<bool> Replace(const std::vector<Batch>& batches);
 
+  // The damaged bytes of the gap that begins there.
+  absl::StatusOr<Bytes> RemainsAt(Offset begin);
+
   // The argument of OpenOnlyIfWhole, once.
   std::optional<Offset> TakeWholeFrom() { return std::exchange(whole_from_, std::nullopt); }
 

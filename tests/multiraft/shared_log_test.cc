@@ -240,6 +240,27 @@ TEST_CASE("Damage anywhere in the shared log costs only batches, which copies re
   CHECK((length == 1 || restored >= 3 * kBatches));
 }
 
+TEST_CASE("A destroyed block keeps the batches that are intact", "[multiraft]") {
+  LoneHost lone(1);
+  {
+    const GroupCatalog::Stores stores = lone.Opened(0);
+    REQUIRE(lone.Append(*stores.log, BatchOf(0, 0)).ok());
+  }
+  lone.Stop();
+  const std::string path = lone.Segments().back();
+  std::string bytes = lone.files.Contents(path);
+  const size_t batch_at = bytes.find(std::string(BatchOf(0, 0).bytes().view()));
+  REQUIRE(batch_at != std::string::npos);
+  bytes.replace(batch_at - kEntryHeaderBytes, kEntryHeaderBytes, kEntryHeaderBytes, 'x');
+  lone.files.SetContents(path, bytes);
+
+  REQUIRE(lone.Start() == absl::OkStatus());
+  const GroupCatalog::Stores stores = lone.StoresOf(0);
+  const LogSurvey survey = stores.log->repair()->Survey([](const Batch&) { return absl::OkStatus(); }).value();
+  CHECK(survey.end == Offset(1));
+  CHECK(survey.gaps.empty());
+}
+
 TEST_CASE("A host doesn't start if it can't tell what a lost segment held", "[multiraft]") {
   LoneHost lone(1);
   {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -64,16 +66,58 @@ absl::Status BeyondSalvage(const LogGap& gap) {
                                 "and start the host again: it gets its groups back from the other hosts"));
 }
 
+// The batches that are intact among a destroyed block's bytes. A running host reads them, and has repaired only the
+// rest.
+class Survivors {
+ public:
+  explicit Survivors(const Bytes& remains) {
+    std::string magic;
+    AppendLittleEndian(Batch::kMagic, &magic);
+    const absl::string_view bytes = remains.view();
+    for (size_t at = bytes.find(magic); at != absl::string_view::npos; at = bytes.find(magic, at + 1)) {
+      const Bytes rest = remains.Slice(at, bytes.size() - at);
+      if (const std::optional<BatchFacts> facts = FactsOfBatch(rest.view()))
+        places_.emplace(std::pair(facts->base, facts->crc), rest);
+    }
+  }
+
+  // Returns a digest's entries for one block, with each surviving batch in the place of its facts.
+  [[nodiscard]] std::string PutBack(absl::string_view digested) const {
+    std::string entries;
+    const absl::Status read = ForEachEntry(digested, [&](const Entry& entry) {
+      const std::optional<Batch> batch = entry.type == EntryType::kLostBatch ? Find(entry.body) : std::nullopt;
+      AppendEntry(batch.has_value() ? Entry{EntryType::kBatch, entry.group, batch->bytes().view()} : entry, &entries);
+      return absl::OkStatus();
+    });
+    return read.ok() ? entries : std::string(digested);
+  }
+
+ private:
+  [[nodiscard]] std::optional<Batch> Find(absl::string_view lost_batch) const {
+    const std::optional<BatchFacts> facts = ParseLostBatch(lost_batch);
+    if (!facts.has_value() || facts->crc == 0) return std::nullopt;
+    for (auto [place, end] = places_.equal_range({facts->base, facts->crc}); place != end; ++place) {
+      if (absl::StatusOr<Batch> batch = Batch::Parse(place->second); batch.ok()) return *std::move(batch);
+    }
+    return std::nullopt;
+  }
+
+  std::multimap<std::pair<Offset, uint32_t>, Bytes> places_;  // by base offset and CRC
+};
+
 absl::StatusOr<bool> MendGap(const LogGap& gap, const Findings& findings, uint64_t cluster_hash,
                              storage::FileLogRepair* repair) {
   if (const auto found = findings.corrected.find(gap.begin); found != findings.corrected.end()) {
     return repair->Fill({found->second});
   }
+  const absl::StatusOr<Bytes> remains = repair->RemainsAt(gap.begin);
+  if (!remains.ok()) return remains.status();
+  const Survivors survivors(*remains);
   std::vector<Batch> blocks;
   for (Offset offset = gap.begin; offset < gap.end; ++offset) {
     const auto found = findings.digested.find(offset);
     if (found == findings.digested.end()) return false;
-    absl::StatusOr<Batch> block = SealBlock(offset, cluster_hash, found->second);
+    absl::StatusOr<Batch> block = SealBlock(offset, cluster_hash, survivors.PutBack(found->second));
     if (!block.ok()) return block.status();
     blocks.push_back(*std::move(block));
   }

@@ -4,8 +4,8 @@
 //
 // A destroyed block may have held a vote or a batch of any group. So the log repeats its recent entries in a digest,
 // without the batches' contents ("Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, keeps identifiers
-// apart for the same reason). A start replaces a destroyed block by its part of the digest. Only batches are missing
-// then, and each group repairs its own like any quorum.
+// apart for the same reason). A start replaces a destroyed block by its part of the digest. Only the damaged batches
+// are missing then, and each group repairs its own like any quorum.
 //
 // Padding keeps a digest out of the disk blocks that it describes. A notice before the padding says that the next two
 // blocks hold nothing of any group, so that the newest digest needs no digest itself.
