@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
 #include "cluster/sharded_state/controller_calls.h"
+#include "metadata/raft_founders.h"
 #include "quorum/engine.h"
 
 namespace quorate::raft_topics {
@@ -25,6 +26,14 @@ constexpr absl::Duration kReconcilePause = absl::Milliseconds(250);
 // An election takes less, and then costs one record instead of three.
 constexpr absl::Duration kElectionGrace = absl::Seconds(1);
 constexpr absl::Duration kVoterLagMax = absl::Seconds(10);
+
+// Such a founder takes its seat once it reaches the controller. An invitation would cost the group that seat for a
+// while.
+bool WillBegin(const MetadataImage& image, const metadata::RaftGroupRecord& group, const metadata::Founder& founder) {
+  if (!metadata::HasYetToBegin(group, founder.node) || image.has_unconfirmed_recovery()) return false;
+  const auto instance = image.FindBroker(founder.node);
+  return instance && metadata::RaftDiskIn(instance->features) == founder.directory;
+}
 
 }  // namespace
 
@@ -81,6 +90,9 @@ bool Reconciler::Look(const PartitionId& id, Round* round) {
   const std::optional<Epoch> epoch = leads ? std::optional(leadership.epoch) : std::nullopt;
   Led& led = led_.try_emplace(id, Led{epoch, now}).first->second;
   if (led.epoch != epoch) led = {epoch, now};
+  for (const metadata::Founder& founder : record->founders) {
+    if (WillBegin(image, *record, founder)) led.founders_awaited_at[founder.node] = now;
+  }
   const std::optional<GroupView> view = leads ? ViewOf(id, led) : GroupView();
   if (!view.has_value()) return false;
 
@@ -104,7 +116,10 @@ std::optional<GroupView> Reconciler::ViewOf(const PartitionId& id, const Led& le
     return std::nullopt;
   }
   const absl::Time lately = context_.clock->WallNow() - kVoterLagMax;
-  const bool has_waited = context_.clock->Now() - led.since >= kVoterLagMax;
+  const auto has_waited_for = [&](NodeId node) {
+    const auto late = led.founders_awaited_at.find(node);
+    return context_.clock->Now() - (late == led.founders_awaited_at.end() ? led.since : late->second) >= kVoterLagMax;
+  };
   GroupView view{.leader = context_.self, .up = up_};
   // A voter that loads its state doesn't enter the ISR. One that only lags stays, or an overload would change every
   // ISR.
@@ -119,7 +134,7 @@ std::optional<GroupView> Reconciler::ViewOf(const PartitionId& id, const Led& le
     view.voters.push_back(voter.key.id);
     if (answers && voter.last_caught_up >= lately && std::ranges::count(loading, voter.key) == 0)
       view.in_sync.push_back(voter.key.id);
-    if (!answers && has_waited && voter.last_fetch < lately) view.vacant.push_back(voter.key.id);
+    if (!answers && voter.last_fetch < lately && has_waited_for(voter.key.id)) view.vacant.push_back(voter.key.id);
   }
   for (const ReplicaStatus& observer : group->observers) {
     if (std::ranges::count(led.dismissed, observer.key) == 0 && port->Hears(observer.key))

@@ -38,6 +38,7 @@ class Reconciler {
     Instant rests_until = {};
     int failures = 0;
     std::vector<ReplicaKey> dismissed = {};
+    std::map<NodeId, Instant> founders_awaited_at = {};  // when each had last yet to begin
   };
   struct Round {
     std::vector<metadata::GroupReport> reports;
