@@ -32,8 +32,12 @@ bool OthersConfirm(const CoreState& state, const Leader& role, const ReplicaKey&
   if (all_follow && !state.is_bound() && !state.log.has_data()) return true;
   // Until these commits, a candidate may have another voter set, with a majority that avoids half of this one. If all
   // voters follow and still can't commit, half of the disks are lost, and waiting wouldn't help.
-  const bool is_set_certain = state.high_watermark > role.epoch_start && state.committed_voters() == nullptr;
-  return (is_set_certain || all_follow) && confirming >= std::min(voters - MajorityOf(voters) + 1, others);
+  const std::vector<Voter>* const former = state.committed_voters();
+  const bool is_set_certain = state.high_watermark > role.epoch_start && former == nullptr;
+  // M-48: but a voter whose removal is open may lead by the lost disk's vote.
+  const bool omits_voter = former != nullptr && former->size() > voters;
+  return (is_set_certain || (all_follow && !omits_voter)) &&
+         confirming >= std::min(voters - MajorityOf(voters) + 1, others);
 }
 
 bool MustWait(const CoreState& state, const Leader& role, const Message& fetch, const Progress& replica) {

@@ -77,6 +77,24 @@ TEST_CASE("M-44: half of the voters readmit nobody while a voter change is uncom
   CHECK_FALSE(quorum.LostRecord());
 }
 
+TEST_CASE("M-48: a deposed leader that has removed the third voter doesn't readmit the second", "[raft]") {
+  ScriptedQuorum quorum(3, Founding::kAll);
+  REQUIRE(quorum.Elect(1, {1, 2, 3}));
+  quorum.Run({1, 2, 3});
+  REQUIRE_FALSE(quorum.Change(1, {1}, VoterChange::Kind::kRemove, 2));
+  // Node 1 leads again, but node 3 never gets the removal.
+  quorum.Restart(1);
+  quorum.withholds = [](const Message& message) { return std::holds_alternative<FetchRequest>(message.body); };
+  REQUIRE(quorum.Elect(1, {1, 3}));
+  quorum.withholds = nullptr;
+  REQUIRE(quorum.Elect(2, {2, 3}));
+  REQUIRE(quorum.Write(2, {2, 3}, "r"));
+  quorum.Wipe(3);
+  CHECK_FALSE(IsServedBy1(quorum, 3, {1, 3}));
+  CHECK_FALSE(quorum.Write(1, {1, 3}, "s"));
+  CHECK_FALSE(quorum.LostRecord());
+}
+
 TEST_CASE("M-44: half of the voters are enough if their set is committed", "[raft]") {
   ScriptedQuorum quorum(4);
   REQUIRE(quorum.Elect(1, {1, 2, 3, 4}));
