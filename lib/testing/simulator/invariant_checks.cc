@@ -55,9 +55,12 @@ void LeaderChecks::CheckHeardMajority(Replica* replica) {
   const Instant now = evidence_.scheduler->now();
   std::vector<Instant> heard;
   for (const Voter& voter : replica->voters().voters()) {
-    const auto at = replica->heard.find(voter.key);
-    const bool itself = voter.key.Matches(replica->key);
-    heard.push_back(itself ? now : at == replica->heard.end() ? replica->leads_since : at->second);
+    Instant last = voter.key.Matches(replica->key) ? now : replica->leads_since;
+    // A static voter's key lacks the directory that its fetches name.
+    for (const auto& [fetcher, at] : replica->heard) {
+      if (voter.key.Matches(fetcher)) last = std::max(last, at);
+    }
+    heard.push_back(last);
   }
   if (heard.empty()) return;
   std::sort(heard.begin(), heard.end(), std::greater<>());
