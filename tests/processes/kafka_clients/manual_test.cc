@@ -1,5 +1,5 @@
-// Runs the commands of the quickstart for Kafka users (docs/manual/quickstart.md) verbatim and in order, with quorate's
-// own tools. Each command must print the output that the page shows.
+// Runs the commands of the quickstart for Kafka users (docs/manual/kafka-quickstart.md) verbatim and in order, with
+// quorate's own tools. Each command must print the output that the page shows.
 #include <string>
 #include <vector>
 
@@ -16,7 +16,7 @@ TEST_CASE("The commands in the quickstart for Kafka users work as documented", "
   if (!Have("python3", {CLIENT_PYTHON, "--version"})) return;
   if (!Have("quorate's console-producer", {Program(), "console-producer", "--help"})) return;
   std::vector<std::string> command = {CLIENT_PYTHON, CLIENTS_DIR "/type_page.py",
-                                      CLIENTS_DIR "/../../../docs/manual/quickstart.md", Program()};
+                                      CLIENTS_DIR "/../../../docs/manual/kafka-quickstart.md", Program()};
   const std::vector<int> ports = FreePorts(8);
   REQUIRE(ports.size() == 8);
   for (int node = 0; node < 4; ++node) {
