@@ -114,6 +114,8 @@ class WritersRun {
       counter.count = 0;
       dependencies.state_machine = &counter;
       options.sessions_max = sessions_max;
+      // With the small credit, the longest links carry no more than the callers write, so nobody could catch up.
+      if (deployment_.network.delay > absl::Milliseconds(10)) options.fetch_credit_bytes *= 4;
       // Leaders of different versions may disagree about a record, so one attempt can pass and the next fail.
       options.validate = [this](absl::string_view record) {
         return record == "bad" || Below(12) == 0 ? absl::InvalidArgumentError("bad") : absl::OkStatus();
