@@ -302,8 +302,9 @@ void Membership::AppendVoters(Leader& role) {
   // A host deletes a replaced replica that returns, and joins with a new one. The old one must not vote meanwhile.
   if (state_.config.links_are_monitored) recorded.automatic = false;
   VoterSet next = Changed(state_.voters_in_force(), recorded);
-  // M-48: until a removal is committed, half of the even number that it leaves may commit with the removed voter.
-  if (recorded.kind == VoterChange::Kind::kRemove && next.size() % 2 == 0 && state_.config.keeps_history) {
+  // M-48: until this is committed, a majority of the former voters may go on, and it may be just half of the next ones.
+  if (const size_t former = state_.voters_in_force().size();
+      former > 1 && former % 2 == 1 && next.size() != former && state_.config.keeps_history) {
     QuorumNotes notes = next.notes();
     notes.may_grow = true;
     next = VoterSet(next.voters(), next.removed(), notes);

@@ -34,9 +34,9 @@ bool OthersConfirm(const CoreState& state, const Leader& role, const ReplicaKey&
   // voters follow and still can't commit, half of the disks are lost, and waiting wouldn't help.
   const std::vector<Voter>* const former = state.committed_voters();
   const bool is_set_certain = state.high_watermark > role.epoch_start && former == nullptr;
-  // M-48: but a voter whose removal is open may lead by the lost disk's vote.
-  const bool omits_voter = former != nullptr && former->size() > voters;
-  return (is_set_certain || (all_follow && !omits_voter)) &&
+  // M-48: but under an open change, the lost disks may have gone on without this leader, with voters that it lacks.
+  const bool may_have_rival = former != nullptr && former->size() > 1 && former->size() != voters;
+  return (is_set_certain || (all_follow && !may_have_rival)) &&
          confirming >= std::min(voters - MajorityOf(voters) + 1, others);
 }
 

@@ -59,9 +59,9 @@
 //   test: tests/raft/counterexamples_test.cc: M-44: a deposed leader doesn't end the blank state of an observer
 // breaks lost_record: NO_ANNOUNCEMENT N=3 VOTERS=2 EPOCHS=2 RECORDS=1 WIPES=1 CHANGES=1 CANDIDATES=2
 //   test: tests/raft/counterexamples_test.cc: M-48: a blank voter doesn't elect one that has missed the third voter
-// breaks two_leaders: NO_NOTE_IN_REMOVAL N=3 EPOCHS=3 RECORDS=1 WIPES=1 CHANGES=1
+// breaks two_leaders: NO_NOTE_IN_CHANGE N=3 EPOCHS=3 RECORDS=1 WIPES=1 CHANGES=1
 //   test: tests/raft/counterexamples_test.cc: M-48: a blank voter doesn't elect a deposed leader that has removed the third voter
-// breaks lost_record: NO_REMOVED_VOTER N=3 EPOCHS=2 RECORDS=2 WIPES=1 CHANGES=1 CANDIDATES=2
+// breaks lost_record: NO_RIVAL N=3 EPOCHS=2 RECORDS=2 WIPES=1 CHANGES=1 CANDIDATES=2
 //   test: tests/raft/readmission_test.cc: M-48: a deposed leader that has removed the third voter doesn't readmit the second
 // breaks replaced: REACH N=3 EPOCHS=1 SLOTS=4 RECORDS=2 WIPES=1 CHANGES=2 MOVERS=4
 //   test: tests/scenarios/membership/a_disk_is_replaced.txt
@@ -74,7 +74,7 @@ byte admitted[N];     // the epoch whose leader serves it
 short must_reach[N];  // what that leader had committed by then
 
 short announcements, withdrawals;  // the records that say that the voters may grow, and that they don't
-short removals;
+short contestable;                 // the changes of several voters, who can go on without their leader
 hidden byte stored, following, enough, is_open, replaced;
 #define EPOCH_OF(slot) ((slot) / SLOTS + 1)
 #define ALL_COMMITTED (committed[1] | committed[2] | committed[3] | committed[4])
@@ -122,9 +122,9 @@ inline forget_admission() { older[me] = 0; confirmed[me] = 0; admitted[me] = 0; 
 #define MAY_CHANGE(n) (MAY_TOGGLE(n) && IS_READY && (HAS(voters[me], n) || MAY_ADD(n)) && TOLERATES(blank, voters[me], BIT(n)))
 
 inline change(n) {
-  j = (HAS(voters[me], n) -> BIT(NEXT_SLOT(records[me], epoch[me])) : 0);
-  removals = removals | j;
-#ifndef NO_NOTE_IN_REMOVAL
+  j = (COUNT(voters[me]) > 1 -> BIT(NEXT_SLOT(records[me], epoch[me])) : 0);
+  contestable = contestable | j;
+#ifndef NO_NOTE_IN_CHANGE
   announcements = announcements | (COUNT(voters[me]) % 2 -> j : 0);
 #endif
   appends++; changes_made++; write(BIT(n))
@@ -168,10 +168,10 @@ inline lose_disk() {
 #define IS_SET_CERTAIN (HAS_OWN_COMMIT(pick) && HAS_NO_OPEN_CHANGE(pick))
 #endif
 
-#ifdef NO_REMOVED_VOTER
-#define HAS_OPEN_REMOVAL false
+#ifdef NO_RIVAL
+#define MAY_HAVE_RIVAL false
 #else
-#define HAS_OPEN_REMOVAL (written[pick] & removals & ~ALL_COMMITTED)
+#define MAY_HAVE_RIVAL (written[pick] & contestable & ~ALL_COMMITTED)
 #endif
 
 inline ask_for_admission() {
@@ -188,7 +188,7 @@ inline ask_for_admission() {
 #endif
   if
   :: HAS(SET, me) ->
-    enough = ARE_ENOUGH(stored) && (IS_SET_CERTAIN || (stored | following & blank) == OTHERS && !HAS_OPEN_REMOVAL)
+    enough = ARE_ENOUGH(stored) && (IS_SET_CERTAIN || (stored | following & blank) == OTHERS && !MAY_HAVE_RIVAL)
   :: else ->
 #ifdef NO_OBSERVER_ROUND
     following = OTHERS;

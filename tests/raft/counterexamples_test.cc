@@ -145,6 +145,27 @@ TEST_CASE("M-48: a blank voter doesn't elect a deposed leader that has removed t
   CHECK(quorum.RunUntil({1, 2, 3}, [&] { return quorum.Has(1, "r") && quorum.Has(2, "r"); }));
 }
 
+TEST_CASE("M-48: two blank voters don't elect a deposed leader that has added a fourth voter", "[raft]") {
+  ScriptedQuorum quorum(3, Founding::kAll, /*spares=*/3);
+  REQUIRE(quorum.Elect(1, {1, 2, 3}));
+  quorum.Run({1, 2, 3, 4});
+  REQUIRE_FALSE(quorum.Change(1, {1, 4}, VoterChange::Kind::kAdd, 4));
+  REQUIRE(quorum.core(1).voters().size() == 4);
+  const ScriptedQuorum::Nodes others = {2, 3, 5, 6};
+  REQUIRE(quorum.Elect(2, {2, 3}));
+  for (const int newcomer : {5, 6}) {
+    quorum.Run(others);
+    quorum.Change(2, others, VoterChange::Kind::kAdd, newcomer);
+  }
+  REQUIRE(quorum.Write(2, others, "r"));
+  REQUIRE(quorum.core(2).voters().size() == 5);
+  quorum.Wipe(2);
+  quorum.Wipe(3);
+  quorum.Restart(1);
+  CHECK_FALSE(quorum.Elect(1, {1, 2, 3, 4}));
+  CHECK_FALSE(quorum.LostRecord());
+}
+
 TEST_CASE("M-48: two voters survive a lost disk again once an addition is given up", "[raft]") {
   ScriptedQuorum quorum(2, Founding::kAll, /*spares=*/1);
   REQUIRE(quorum.Elect(1, {1, 2}));
