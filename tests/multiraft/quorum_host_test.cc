@@ -45,16 +45,19 @@ class Application {
     QuorumHostOptions host = {};
     std::function<void(const ClusterId&, Replica&)> prepare = {};
     std::function<absl::Status(absl::string_view)> validate = {};
+    QuorumTimeouts timeouts = {};
   };
 
   explicit Application(const Settings& settings) : host(QuorumHost::Open(settings.host).value()) {
-    host->WatchGroups([this, prepare = settings.prepare, validate = settings.validate](const GroupEvent& event) {
+    host->WatchGroups([this, prepare = settings.prepare, validate = settings.validate,
+                       timeouts = settings.timeouts](const GroupEvent& event) {
       if (event.kind == GroupEvent::Kind::kRemoved) return Delete(event.group).IgnoreError();
       const auto replica = std::make_shared<Replica>();
       if (prepare) prepare(event.group, *replica);
       GroupDependencies dependencies{.disk_state_machine = replica->database.get()};
       if (replica->database == nullptr) dependencies.state_machine = &replica->state;
-      auto node = host->OpenGroup({.cluster_id = event.group, .validate = validate}, std::move(dependencies));
+      auto node = host->OpenGroup({.cluster_id = event.group, .timeouts = timeouts, .validate = validate},
+                                  std::move(dependencies));
       if (!node.ok()) return;
       replica->node = *std::move(node);
       const std::lock_guard<std::mutex> lock(mutex_);
@@ -439,6 +442,20 @@ TEST_CASE("A host reports the groups that lack a voter, and stays ready while mo
   std::filesystem::remove_all(hosts.PathOf(3));
   for (const int id : {2, 3}) hosts.Start(id);
   CHECK(Soon([&] { return hosts.host(3).Groups().size() == 3 && all_in_sync(); }));
+}
+
+TEST_CASE("A leader that has outlived most of its voters reports no_leader before it resigns", "[multiraft][health]") {
+  // With this timeout, it keeps its role throughout.
+  Hosts hosts(1, {.host = {.balance_leaders = false}, .timeouts = {.fetch = absl::Hours(1)}});
+  const int leader = hosts.Write(0, "a");
+  const auto lacks_majority = [&] { return hosts.host(leader).Health().groups.contains("no_leader"); };
+  REQUIRE(hosts.host(leader).WaitUntilInSync(absl::Seconds(60)).ok());
+  hosts.running.erase(leader % 3 + 1);
+  REQUIRE(Soon([&] { return hosts.host(leader).Health().groups.contains("voter_unreachable"); }));
+  CHECK_FALSE(lacks_majority());
+  hosts.running.erase((leader + 1) % 3 + 1);
+  CHECK(Soon(lacks_majority));
+  CHECK(hosts.running[leader]->Find(Shard(0))->node->Describe().role == ReplicaRole::kLeader);
 }
 
 TEST_CASE("Any host is the gate for the next stop, and a new disk is ready once it is refilled",
