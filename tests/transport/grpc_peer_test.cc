@@ -185,6 +185,18 @@ TEST_CASE("F-N11: a bootstrap list that names the node itself is no reason for a
   CHECK(a.log->Count("event=peer") == 0);
 }
 
+TEST_CASE("the log gives a bootstrap server no negative id", "[transport][grpc]") {
+  Node a(1);
+  {
+    const Node b(2);
+    a.transport->SetPeer(NodeId(-2), b.endpoint());
+    REQUIRE(WaitFor([&] { return a.log->Count("event=peer_connected") > 0; }));
+    CHECK(a.log->Count("event=peer_connected peer=2 ") > 0);
+  }
+  REQUIRE(WaitFor([&] { return a.log->Count("event=peer_disconnected") > 0; }));
+  CHECK(a.log->Count("event=peer_disconnected peer=unknown ") > 0);
+}
+
 TEST_CASE("an address that doesn't answer is given up", "[transport][grpc]") {
   // Accepts into its backlog, and says nothing.
   const int silent = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
