@@ -161,6 +161,8 @@ class Controller {
   // Leaders that were elected from outside the ISR since this object was made: each may have lost
   // acknowledged data (fault F-B06).
   [[nodiscard]] uint64_t unclean_elections() const { return unclean_elections_; }
+  // The partitions' states that were read so far to count the placer's loads.
+  [[nodiscard]] size_t partition_reads() const { return counts_.reads(); }
 
  private:
   template <typename Response, typename Decide>

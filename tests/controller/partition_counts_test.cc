@@ -59,5 +59,25 @@ TEST_CASE("Kept counts are those of each image, in any order, and cost only its 
   }
 }
 
+TEST_CASE("A hand-over and the moves back read the moved partitions, instead of all for each decision", "[placer]") {
+  constexpr size_t kPartitions = 1024;
+  ControllerConfig config = TestConfig();
+  config.slice_records = 16;
+  Fleet fleet(4, config);
+  fleet.Topic("t", kPartitions);
+  fleet.Run(5);
+  const auto check_cost = [&](absl::FunctionRef<void()> change) {
+    const size_t before = fleet.controller().partition_reads();
+    change();
+    fleet.Run(5);
+    const size_t moves = fleet.TakeMoves();
+    REQUIRE(moves == kPartitions / 4);
+    // Each move has an old and a new state. Fewer reads mean that a decision has bypassed the kept counts.
+    CHECK(fleet.controller().partition_reads() - before == 2 * moves);
+  };
+  check_cost([&] { fleet.Stop(4); });
+  check_cost([&] { fleet.Add(4); });
+}
+
 }  // namespace
 }  // namespace quorate::controller
