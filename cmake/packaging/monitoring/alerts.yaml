@@ -21,14 +21,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} isn't ready; /health/ready gives the cause"
       - alert: QuorateUnavailable
-        expr: max by (job, kind) (quorate_health_problems{kind=~"no_quorum|history_conflict|partitions_offline|partitions_without_majority|partitions_failing|partitions_waiting|import_pending|leader_lacks_records|under_min_isr|disk_offline|disk_full|records_refused|issuer_keys_missing|limit_reached|auto_create_failed|brokers_down"}) > 0
+        expr: max by (job, kind) (quorate_health_problems{kind=~"no_quorum|no_leader|halted|groups_not_ready|raft_recovery_waits|raft_topic_hidden|history_conflict|partitions_offline|partitions_without_majority|partitions_failing|partitions_waiting|import_pending|leader_lacks_records|under_min_isr|disk_offline|disk_full|records_refused|issuer_keys_missing|limit_reached|auto_create_failed|brokers_down"}) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "The cluster refuses some requests: {{ $labels.kind }}"
           description: Run quorate health for the remedy.
       - alert: QuorateAtRisk
-        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|history_conflict|partitions_offline|partitions_without_majority|partitions_failing|partitions_waiting|import_pending|leader_lacks_records|under_min_isr|disk_offline|disk_full|records_refused|issuer_keys_missing|limit_reached|auto_create_failed|brokers_down|certificate_expiring"}) > 0
+        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|no_leader|halted|groups_not_ready|raft_recovery_waits|raft_topic_hidden|history_conflict|partitions_offline|partitions_without_majority|partitions_failing|partitions_waiting|import_pending|leader_lacks_records|under_min_isr|disk_offline|disk_full|records_refused|issuer_keys_missing|limit_reached|auto_create_failed|brokers_down|certificate_expiring"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

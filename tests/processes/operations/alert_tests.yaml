@@ -40,6 +40,7 @@ tests:
       - {series: 'quorate_health_problems{job="quorate",instance="a",kind="brokers_down"}', values: 1x10}
       - {series: 'quorate_health_problems{job="quorate",instance="b",kind="brokers_down"}', values: 1x10}
       - {series: 'quorate_health_problems{job="quorate",kind="import_pending"}', values: 1x10}
+      - {series: 'quorate_health_problems{job="quorate",kind="no_leader"}', values: 1x10}
       - {series: 'quorate_health_problems{job="quorate",kind="voter_lost"}', values: 1x10}
       - {series: 'quorate_health_problems{job="quorate",kind="certificate_expiring"}', values: 1x10}
     promql_expr_test:
@@ -48,6 +49,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateUnavailable",kind="brokers_down"}', value: 1}
           - {labels: '{alertname="QuorateUnavailable",kind="import_pending"}', value: 1}
+          - {labels: '{alertname="QuorateUnavailable",kind="no_leader"}', value: 1}
           - {labels: '{alertname="QuorateAtRisk",kind="voter_lost"}', value: 1}
           - {labels: '{alertname="QuorateCertificateExpires"}', value: 1}
 
