@@ -33,7 +33,8 @@ bool OthersConfirm(const CoreState& state, const Leader& role, const ReplicaKey&
   // Until these commits, a candidate may have another voter set, with a majority that avoids half of this one. If all
   // voters follow and still can't commit, half of the disks are lost, and waiting wouldn't help.
   const std::vector<Voter>* const former = state.committed_voters();
-  const bool is_set_certain = state.high_watermark > role.epoch_start && former == nullptr;
+  const bool has_open_change = former != nullptr && *former != state.voters_in_force().voters();  // not just notes
+  const bool is_set_certain = state.high_watermark > role.epoch_start && !has_open_change;
   // M-48: but under an open change, the lost disks may have gone on without this leader, with voters that it lacks.
   const bool may_have_rival = former != nullptr && former->size() > 1 && former->size() != voters;
   return (is_set_certain || (all_follow && !may_have_rival)) &&

@@ -104,6 +104,17 @@ TEST_CASE("M-44: half of the voters are enough if their set is committed", "[raf
   CHECK(quorum.Write(1, {1, 3, 4}, "r"));
 }
 
+TEST_CASE("M-44: an uncommitted note leaves the voter set certain", "[raft]") {
+  ScriptedQuorum quorum(4);
+  REQUIRE(quorum.Elect(1, {1, 2, 3, 4}));
+  quorum.Run({1, 2, 4});
+  quorum.Wipe(3);
+  quorum.core(1).AgreeOnLevel(2);
+  REQUIRE(quorum.RunUntil({1, 2}, [&] { return quorum.core(1).committed_voters() != nullptr; }));
+  CHECK(IsServedBy1(quorum, 3, {1, 2, 3}));
+  CHECK(quorum.Write(1, {1, 2, 3}, "r"));
+}
+
 TEST_CASE("M-44: the leader counts itself only once the record is on its disk", "[raft]") {
   const int stalled = GENERATE(0, 1, 2);
   ScriptedQuorum quorum(3);
