@@ -154,6 +154,7 @@ void Leading::On(const Message& message, const FetchRequest& request) {
   replica->arriving.Ended();
   replica->priority = request.priority;
   replica->busy = request.busy;
+  replica->joined_busy = replica->joined_busy && request.busy;
   // F-D12: a record that waits for a possible successor to appear doesn't wait for that successor's disk.
   const bool may_succeed = replica->priority != kPriorityNever && state_.voters_in_force().Contains(message.from);
   const bool was_away = state_.now - replica->last_fetch.value_or(role->since) >= state_.timing.NewcomerSilence();

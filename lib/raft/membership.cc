@@ -322,7 +322,9 @@ void Membership::AppendVoters(Leader& role) {
   // M-09: a new voter has answered the probe and fetches. As an observer of an idle log it had nothing to acknowledge,
   // so its last contact can be old.
   if (const VoterChange& change = role.change->change; change.kind == VoterChange::Kind::kAdd) {
-    role.replicas.ForVoter(change.voter.key).last_contact = state_.now;
+    Progress& newcomer = role.replicas.ForVoter(change.voter.key);
+    newcomer.last_contact = state_.now;
+    newcomer.joined_busy = newcomer.busy;
   }
   state_.leader.MovedTo(state_.EndpointsOf(state_.config.self.id));
   state_.peers.Recheck();

@@ -128,6 +128,7 @@ class Progress {
   std::optional<Instant> last_contact;  // the last fetch of a replica that hears us
   uint8_t priority = kPriorityDefault;  // as its last fetch said
   bool busy = false;                    // likewise
+  bool joined_busy = false;             // it has been busy ever since this leader added it
   Instant measured_since;               // since when it has been present as a voter that may lead
   std::optional<Instant> last_caught_up;
   LogPosition whole_snapshot;  // the last one that it was sent to the end

@@ -27,8 +27,10 @@ std::vector<ReplicaKey> RankSuccessors(std::vector<Successor> successors, Handov
   };
   const bool one_is_ready =
       std::any_of(successors.begin(), successors.end(), [](const Successor& s) { return !s.busy && s.sent_all; });
+  const bool one_is_older = std::any_of(successors.begin(), successors.end(),
+                                        [](const Successor& s) { return !s.joined_busy && s.sent_all; });
   const auto rank = [&](const Successor& successor) {
-    const bool yields = successor.busy && one_is_ready;
+    const bool yields = (successor.busy && one_is_ready) || (successor.joined_busy && one_is_older);
     return std::tuple(successor.chosen, !yields, log(successor), !successor.busy, successor.priority,
                       successor.durable_end);
   };
@@ -233,6 +235,7 @@ std::vector<Successor> Transfers::Successors(const Leader& role, bool only_fetch
     successor.priority = replica->priority;
     successor.durable_end = replica->durable_end();
     successor.busy = replica->busy;
+    successor.joined_busy = replica->joined_busy;
     successor.sent_all =
         replica->open() && replica->send_position() >= state_.log.end_offset() && state_.FetchedLately(role, key);
     // A shutdown doesn't wait for a busy target as the transfer does.

@@ -54,7 +54,8 @@ struct Successor {
   Offset durable_end = kNoOffset;
   bool chosen = false;  // this successor is the target of the transfer in progress
   bool busy = false;
-  bool sent_all = false;  // it fetches, and was sent the whole log
+  bool sent_all = false;     // it fetches, and was sent the whole log
+  bool joined_busy = false;  // under overload, a new voter keeps the lag of its copy, while all voters are busy
 };
 
 enum class Handover {

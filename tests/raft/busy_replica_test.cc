@@ -55,6 +55,16 @@ TEST_CASE("successors: a busy one ranks last, unless it alone can win at once") 
   CHECK(first(Handover::kAtOnce) == busy.key);
 }
 
+TEST_CASE("successors: a voter that has been busy since its addition ranks after other busy ones") {
+  const Successor newcomer{
+      .key = {NodeId(2), {}}, .durable_end = Offset(12), .busy = true, .sent_all = true, .joined_busy = true};
+  Successor older{.key = {NodeId(3), {}}, .durable_end = Offset(10), .busy = true};
+  const auto first = [&] { return RankSuccessors({newcomer, older}, Handover::kAtOnce, Offset(10)).front(); };
+  CHECK(first() == newcomer.key);
+  older.sent_all = true;
+  CHECK(first() == older.key);
+}
+
 // A node whose position was never noted is never busy, like one of release 0.3.
 struct BackloggedCluster : RunningCluster {
   void MakeBusy(int id) {
