@@ -64,6 +64,7 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   // Until when the application may rely on an answer of HoldsLease. Final once the lease has ended.
   [[nodiscard]] Instant promised_until() const;
   [[nodiscard]] Instant lease_end() const;
+  [[nodiscard]] absl::Duration lease_length() const { return absl::Nanoseconds(lease_nanos_.load()); }
   // When the application last acknowledged, or else when the shard began.
   [[nodiscard]] Instant silent_since() const { return Instant::FromNanos(silent_since_); }
   [[nodiscard]] BrokerEpoch broker_epoch() const { return broker_epoch_; }

@@ -69,7 +69,8 @@ TermKeeper::Step TermKeeper::NextStep(const Watched& watched) const {
   const bool holds = term.holder == context_->options.self && term.holder_epoch == epoch_;
   const Use use = holds ? find_use_(term) : Use();
   if (use.draining != nullptr) {
-    const absl::Duration lease = absl::Milliseconds(term.lease_ms);
+    // The term may have a longer lease than the shard began with. Its renewal would then be due again at once.
+    const absl::Duration lease = use.draining->lease_length();
     return {term.id, wire::kRenewTerm, use.draining->lease_end() + (lease / kRenewalsPerLease - lease), use.draining};
   }
   if (use.free_at <= watched.expires_at) return {term.id, wire::kReleaseTerm, use.free_at};
