@@ -88,7 +88,8 @@ absl::Status HostDisk::Admit(uint64_t bytes, bool frees_space) {
 uint64_t HostDisk::FreeAbove(uint64_t sixteenths_of_reserve) const {
   const MutexLock lock(mutex_);
   if (room_.reserve() == 0) return UINT64_MAX;
-  return Excess(Excess(room_.free(), written() - measured_at_), room_.reserve() / 16 * sixteenths_of_reserve);
+  const uint64_t taken = written() - measured_at_ + parts_.log->sizes().next_digest;
+  return Excess(Excess(room_.free(), taken), room_.reserve() / 16 * sixteenths_of_reserve);
 }
 
 absl::Status HostDisk::TakeForSnapshot(uint64_t bytes) {

@@ -34,6 +34,8 @@ class Digest {
   void Note(Offset block, absl::string_view entries);
   // The size of the groups' entries that no digest has yet.
   [[nodiscard]] uint64_t uncovered_bytes() const { return uncovered_bytes_; }
+  // What the next digest would take now, without its padding.
+  [[nodiscard]] uint64_t bytes() const { return body_.size(); }
   // The entries of the next three blocks. Each must be noted before the next one is asked for.
   static constexpr int kBlocks = 3;
   [[nodiscard]] std::string Block(int index) const;

@@ -161,6 +161,7 @@ void SharedLog::Seal(std::string entries) {
   sealed_.push_back(SealBlock(next_block(), parts_.cluster_hash, std::move(entries)).value_or(Batch()));
   backlog_.fetch_add(sealed_.back().size(), std::memory_order_relaxed);
   sizes_.logged += sealed_.back().size();
+  sizes_.next_digest = digest_.bytes();
   CountFiles();
 }
 

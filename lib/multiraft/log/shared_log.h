@@ -60,9 +60,10 @@ class SharedLog {
   // In bytes, for readers without the lock.
   struct Sizes {
     std::atomic<uint64_t> live{0};
-    std::atomic<uint64_t> packed{0};  // the live entries with their digests: what a copy of them takes
-    std::atomic<uint64_t> files{0};   // the blocks on disk, and those on their way
-    std::atomic<uint64_t> logged{0};  // all blocks since the start
+    std::atomic<uint64_t> packed{0};       // the live entries with their digests: what a copy of them takes
+    std::atomic<uint64_t> files{0};        // the blocks on disk, and those on their way
+    std::atomic<uint64_t> logged{0};       // all blocks since the start
+    std::atomic<uint64_t> next_digest{0};  // it is written whatever room is left
     std::atomic<uint64_t> largest_entry{0};
   };
 
