@@ -23,6 +23,7 @@
 namespace quorate::multiraft {
 namespace {
 
+constexpr uint64_t kSmallCreditBytes = 16u << 10;
 constexpr size_t kGroupsPerSlice = 128;
 constexpr uint64_t kBeatsPerBalancing = 4;
 constexpr uint64_t kBeatsPerSlowBalancing = 32 * kBeatsPerBalancing;
@@ -231,6 +232,11 @@ absl::Status Host::CompleteOptions(const Definition& definition, QuorumOptions* 
   options->founding = definition.directory == disk() ? Founding::kMajority : Founding::kAll;
   options->level_max = std::min(options->level_max, options_.level_max);
   LengthenDefaults(&options->timeouts);
+  // Another program may have taken the disk since it was measured, so a push must fit well into a small reserve.
+  if (const uint64_t reserve = options_.disk_reserve_bytes.value_or(0); reserve > 0) {
+    options->fetch_credit_bytes = static_cast<uint32_t>(
+        std::min<uint64_t>(options->fetch_credit_bytes, std::max(reserve / 8, kSmallCreditBytes)));
+  }
   if (definition.origin == Definition::Origin::kFounder) {
     options->initial_voters = definition.voters;
     return absl::OkStatus();

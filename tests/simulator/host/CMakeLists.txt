@@ -15,11 +15,15 @@ add_test(NAME host_simulator_long COMMAND quorate-host-sim --first 5 --last 20 -
 add_test(NAME host_simulator_fetches COMMAND quorate-host-sim --first 7206)
 # In this one, a follower that lags gets a push that is larger than its disk's free space.
 add_test(NAME host_simulator_large_push COMMAND quorate-host-sim --first 270105001707)
+# In this one, such a push arrives just after another program has taken the disk.
+add_test(NAME host_simulator_taken_disk COMMAND quorate-host-sim --first 270403000544)
 add_test(NAME host_simulator_mutants COMMAND quorate-host-sim --mutants)
-set_tests_properties(host_simulator host_simulator_fetches host_simulator_large_push PROPERTIES LABELS simulator)
+set_tests_properties(host_simulator host_simulator_fetches host_simulator_large_push host_simulator_taken_disk
+  PROPERTIES LABELS simulator)
 set_tests_properties(host_simulator_mutants PROPERTIES LABELS "simulator;mutants")
 set_tests_properties(host_simulator_long PROPERTIES LABELS "simulator;long")
-quorate_timeout("host_simulator;host_simulator_fetches;host_simulator_large_push;host_simulator_long;host_simulator_mutants" 600)
+quorate_timeout("host_simulator_large_push;host_simulator_taken_disk" 600)
+quorate_timeout("host_simulator;host_simulator_fetches;host_simulator_long;host_simulator_mutants" 600)
 
 add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
 add_test(NAME host_simulator_slow_voter COMMAND quorate-host-sim --sick --first 7349)
