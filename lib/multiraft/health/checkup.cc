@@ -23,6 +23,10 @@ Vitals Checkup::Beat(int64_t upkeep_beats) {
       pause_.MeasureBacklog(parts_.ports->unapplied, parts_.ports->applied.exchange(0), apply_wait_.beats() > 0);
   vitals.is_overloaded = window.TakeOverload();
   window.SetPaused(pause_.Beat(vitals, peers));
+  // A witness has a recent peak, and this needs the present wait.
+  const auto has_queue = [](const PeerHostStatus& peer) { return peer.up && peer.oldest_work > absl::ZeroDuration(); };
+  window.SetThreadsAreFree(window.is_paused() && vitals.oldest_work == absl::ZeroDuration() &&
+                           std::ranges::none_of(parts_.links->Describe(), has_queue));
   window.SetSharedLag(pause_.shared_lag());
   vitals.lacks_disk = parts_.ports->budget->LacksDisk();
   parts_.ports->budget->NotePeers(peers);

@@ -69,7 +69,7 @@ bool Admission::PausesWithHost() const {
          !context_.tenancy->resources().IsAwaited(Work::kWindow);
 }
 
-// A group that all voters have caught up with goes on. The others' backlog may be that of one group, on one thread.
+// A host's backlog may be that of one group, on one thread. The groups that have none then needn't wait for it.
 bool Admission::HasBacklog() const {
   return !batches_.empty() ||
          std::ranges::any_of(context_.core->Progress(), [this](const raft::ReplicaProgress& replica) {
@@ -80,7 +80,7 @@ bool Admission::HasBacklog() const {
 // A full window opens when it is half empty. Its next batch then keeps a follower of similar speed long enough to say
 // that it is busy, and the leader doesn't take itself for the slow one.
 Workload Admission::OwnRoom(Instant now) {
-  if (awaits_follower_ || (PausesWithHost() && HasBacklog())) return {};
+  if (awaits_follower_ || (PausesWithHost() && (!shared()->threads_are_free() || HasBacklog()))) return {};
   if (batches_.empty()) window_.ForgetIfIdle(now);
   if (committed_ < batches_.size() && now - batches_[committed_].trip.appended_at > kUncommittedMax) return {};
   const Workload limit = Limit();

@@ -53,6 +53,9 @@ class SharedWindow {
   bool TakeOverload() { return is_overloaded_.exchange(false, std::memory_order_relaxed); }
   void SetPaused(bool is_paused);
   [[nodiscard]] bool is_paused() const { return is_paused_; }
+  // While no host's work waits for a thread, a pause only has to hold the groups that are behind.
+  void SetThreadsAreFree(bool are_free) { threads_are_free_ = are_free; }
+  [[nodiscard]] bool threads_are_free() const { return threads_are_free_; }
   // For CoreConfig.
   void SetSharedLag(absl::Duration lag) { shared_lag_ms_ = absl::ToInt64Milliseconds(lag); }
   [[nodiscard]] absl::Duration shared_lag() const { return absl::Milliseconds(shared_lag_ms_.load()); }
@@ -70,6 +73,7 @@ class SharedWindow {
   std::atomic<int> groups_{0};
   std::atomic<bool> is_overloaded_{false};
   std::atomic<bool> is_paused_{false};
+  std::atomic<bool> threads_are_free_{false};
   std::atomic<int64_t> shared_lag_ms_{0};
   Mutex mutex_;
   Window window_ QUORATE_GUARDED_BY(mutex_){1.0 / 32};
