@@ -198,6 +198,9 @@ struct QuorumDescription {
   int16_t level = 0;
   // All that is wrong with this member, worst first (docs/manual/running-a-service.md). Empty from an AdminClient.
   std::vector<HealthProblem> problems = {};
+  // The epoch of the log's last record. The better of two logs has the higher one, and only then the higher log_end.
+  // Zero from an AdminClient.
+  Epoch log_epoch = {};
 };
 
 class QuorumNode {

@@ -83,6 +83,7 @@ QuorumDescription DescribeQuorum(const EngineContext& context, const CommitFeed&
   out.silence_timeout = context.core->silence_timeout();
   out.log_start = context.core->log_start().end;
   out.log_end = context.core->log_end().end;
+  out.log_epoch = context.core->log_end().epoch;
   out.durable_end = context.core->durable_end();
   out.high_watermark = context.core->high_watermark();
   out.applied_end = feed.applied_end();

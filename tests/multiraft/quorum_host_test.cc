@@ -486,6 +486,9 @@ TEST_CASE("A group that has lost its majority is recovered on one host, and grow
   for (int group = 0; group < 2; ++group) hosts.Write(group, "a");
   REQUIRE(Soon([&] { return hosts.Has(1, 0, "a"); }));
   for (int id = 2; id <= 3; ++id) REQUIRE(hosts.running[id]->Delete(Shard(0)).ok());
+  const QuorumDescription survivor = hosts.running[1]->Find(Shard(0))->node->Describe();
+  CHECK(survivor.log_epoch > Epoch(0));
+  CHECK(survivor.log_epoch <= survivor.epoch);
   CHECK(ReasonOf(hosts.host(1).RecoverGroup(Shard(0))) == Reason::kInUse);
   hosts.running[1]->Close(Shard(0));
   REQUIRE(hosts.host(1).RecoverGroup(Shard(0)) == absl::OkStatus());
