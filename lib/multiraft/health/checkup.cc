@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
 #include "multiraft/budgets/host_budget.h"
+#include "raft/apply_backlog.h"
 
 namespace quorate::multiraft {
 
@@ -25,7 +26,10 @@ Vitals Checkup::Beat(int64_t upkeep_beats) {
   window.SetPaused(pause_.Beat(vitals, peers));
   // A witness has a recent peak, and this needs the present wait.
   const auto has_queue = [](const PeerHostStatus& peer) { return peer.up && peer.oldest_work > absl::ZeroDuration(); };
-  window.SetThreadsAreFree(window.is_paused() && vitals.oldest_work == absl::ZeroDuration() &&
+  // The other groups' work slows the catching up, so a larger backlog would grow from pause to pause.
+  const auto is_far_behind = [](const Vitals& host) { return host.backlog >= 2 * raft::kBusyLag; };
+  window.SetThreadsAreFree(window.is_paused() && vitals.oldest_work == absl::ZeroDuration() && !is_far_behind(vitals) &&
+                           std::ranges::none_of(peers, is_far_behind, &Witness::vitals) &&
                            std::ranges::none_of(parts_.links->Describe(), has_queue));
   window.SetSharedLag(pause_.shared_lag());
   vitals.lacks_disk = parts_.ports->budget->LacksDisk();
