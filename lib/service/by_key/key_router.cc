@@ -693,12 +693,17 @@ void KeyRouterImpl::Pause(const PartitionPtr& partition, absl::Duration pause) {
 void KeyRouterImpl::Probe(const PartitionPtr& partition) {
   if (partition->calls.size() < 2 || partition->is_gone) return SendAll(*partition);
   partition->is_probing = false;
-  Send(*partition->calls.begin());
-  partition->is_probing = true;
+  // After an overload, the oldest calls may be backing off, and would try nothing.
+  for (const uint64_t number : partition->calls) {
+    Send(number);
+    partition->is_probing = open_.at(number).turn == partition->turn;
+    if (partition->is_probing) break;
+  }
   const auto send_others = [this, partition, turn = partition->turn] {
     if (partition->turn == turn) SendAll(*partition);
   };
-  inbox_->Post(send_others, Now() + kKeySweep);
+  // A success sends them at once. This wait outlasts a round trip, or they would all go to each wrong guess.
+  inbox_->Post(send_others, Now() + kKeyPauseMax);
 }
 
 // M-80: silence proves nothing, so the calls leave a target only when another replica names another leader.
