@@ -132,7 +132,8 @@ constexpr TopicRow kTopicRows[] = {
      "log.cleaner.min.compaction.lag.ms"},
     {Long("max.compaction.lag.ms", kField<&TopicSettings::max_compaction_lag_ms>, AtLeast(1),
           "The longest time before a record becomes eligible for compaction.")
-         .Note("Only [closed segments](recover.md#a-full-disk) are compacted."),
+         .Note(
+             "Only closed segments are compacted, unless [the disk is full](recover.md#a-full-broker-or-controller)."),
      "log.cleaner.max.compaction.lag.ms"},
 
     // ---- Keys without effect ----
