@@ -1,3 +1,6 @@
+if(NOT TARGET quorate_member)
+  return()
+endif()
 list(APPEND sqlite_parts sqlite_files_test.cc sqlite_migrations_test.cc sqlite_property_test.cc sqlite_records_test.cc)
 list(APPEND sqlite_parts sqlite_simulation_test.cc)
 if(TARGET quorate_multiraft)
