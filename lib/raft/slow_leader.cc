@@ -22,6 +22,10 @@ std::optional<SlowPart> SlowLeader::Compare(const Leader& role) {
 
   const std::optional<SlowPart> slow = FindSlowPart(role);
   if (slow.has_value() && balance_ == absl::ZeroDuration()) faster_voters_ = state_.OtherVoters();
+  // A voter's key changes when its directory is recorded.
+  for (ReplicaKey& key : faster_voters_) {
+    if (const Voter* const voter = state_.voters_in_force().Find(key)) key = voter->key;
+  }
   std::erase_if(faster_voters_, [&](const ReplicaKey& voter) { return !IsReady(role, voter, slow); });
   if (faster_voters_.empty() || !slow.has_value()) {
     balance_ = faster_voters_.empty() ? absl::ZeroDuration() : std::max(balance_ - passed, absl::ZeroDuration());

@@ -1,6 +1,7 @@
 // Replicas that are far behind in applying, and priorities that change: the rules, on bare cores.
 #include <algorithm>
 #include <functional>
+#include <variant>
 #include <vector>
 
 #include "quorate/status.h"
@@ -155,7 +156,7 @@ TEST_CASE("A voter stops campaigning when its priority becomes 0, and starts aga
 
 // Commits a record every 50 ms until another node leads, for at most `limit`, and returns the time. The state machines
 // of the `slow` nodes trail by a second.
-absl::Duration LeadWhileSlow(BackloggedCluster& c, const std::vector<int>& slow, absl::Duration limit) {
+absl::Duration LeadWhileSlow(CoreCluster& c, const std::vector<int>& slow, absl::Duration limit) {
   const int leader = c.Leader();
   const Instant began = c.now();
   const Offset start = c.core(leader).high_watermark();
@@ -186,6 +187,30 @@ TEST_CASE("M-72: a slow leader hands over to a ready voter, and waits longer the
     REQUIRE(c.Elects(leader, absl::Seconds(1)));
     c.RunFor(absl::Milliseconds(300));  // after a shorter pause, the old lag would still count
   }
+}
+
+TEST_CASE("M-72: a ready voter stays the successor when the leader records its directory", "[unmonitored]") {
+  CoreCluster c({});
+  for (const int id : {1, 2, 3}) {
+    for (Voter& voter : c.config(id).initial_voters) voter.key.directory = DirectoryId();
+  }
+  int ready = 0;
+  Instant asks_from = Instant::Infinite();
+  c.filter = [&](const Message& message) {
+    return !std::holds_alternative<VoterChangeRequest>(message.body) ||
+           (message.from.id == NodeId(ready) && c.now() >= asks_from);
+  };
+  c.StartAll();
+  REQUIRE(c.RunUntil([&] { return c.Settled(); }, absl::Seconds(15)));
+  const int leader = c.Leader();
+  const int also_slow = leader % 3 + 1;
+  ready = also_slow % 3 + 1;
+  const auto is_recorded = [&] { return std::ranges::count(c.core(ready).voters(), c.key(ready), &Voter::key) == 1; };
+  REQUIRE_FALSE(is_recorded());
+  asks_from = c.now() + absl::Seconds(2);
+  CHECK(LeadWhileSlow(c, {leader, also_slow}, absl::Seconds(20)) < absl::Seconds(5));
+  CHECK(is_recorded());
+  CHECK(c.RunUntil([&] { return c.Leader() == ready; }, absl::Milliseconds(100)));
 }
 
 // Restarts each node with the changed configuration.
