@@ -139,6 +139,11 @@ std::string FoundingSurvey::Describe() const {
            "that have the log. If it is lost, start from this database with existing_state, or move it away and "
            "restore a backup";
   }
+  if (state_.is_restoring() && state_.stored.heard_of_history && state_.LeaderForPeers().id == kNoNode) {
+    return "it doesn't restore its backup, because it has heard of a quorum that began with the same one, and waits "
+           "for that quorum's leader. To begin anew, stop all members, move all their directories and databases away, "
+           "and repeat the restore";
+  }
   if (!Runs() || state_.may_found) return "";
   std::vector<std::string> silent;
   for (const auto& [peer, question] : questions_) {

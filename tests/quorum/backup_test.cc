@@ -192,6 +192,23 @@ TEST_CASE("Whatever has survived refuses a restore", "[quorum][backup]") {
     CHECK_THAT(cluster.LaterComplaintOf(1), matchers::Contains("doesn't restore its backup"));
     CHECK(cluster.Leader() == 0);
   }
+  SECTION("a lone member of an earlier restore of the same backup") {
+    const auto restore_all = [&] {
+      for (const int id : {2, 3}) cluster.Destroy(id);
+      cluster.StartAll();
+      REQUIRE(cluster.Serves(2, 40));
+    };
+    restore_all();
+    cluster.executor().RunFor(absl::Seconds(5));
+    for (const int id : {1, 3}) cluster.Destroy(id);
+    REQUIRE(cluster.Prepare(1).ok());
+    for (const int id : {1, 3}) REQUIRE(cluster.Start(id).ok());
+    CHECK_THAT(cluster.LaterComplaintOf(1), matchers::Contains("repeat the restore"));
+    CHECK(cluster.Leader() == 0);
+    cluster.Destroy(1);
+    REQUIRE(cluster.Prepare(1).ok());
+    restore_all();
+  }
   SECTION("an interrupted restore") {
     REQUIRE(cluster.At(1).files.Remove("/data/pending-restore/manifest").ok());
     CHECK_THAT(cluster.Start(1).ToString(), matchers::Contains("Repeat the restore"));
