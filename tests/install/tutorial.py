@@ -38,7 +38,7 @@ def read_steps() -> list[tuple[str, str]]:
 
 def run(script: str, prefix: Path, folder: Path) -> str:
     """Returns the script's output, and ends the processes that it leaves behind."""
-    variables = {"PATH": f"{prefix}/bin:{os.environ['PATH']}", "CMAKE_PREFIX_PATH": str(prefix)}
+    variables = {"PATH": f"{prefix}/bin:{os.environ['PATH']}", "CMAKE_PREFIX_PATH": str(prefix), "HOME": str(folder)}
     log = folder / "output"
     with log.open("w") as output:
         shell = subprocess.Popen(["bash", "-euo", "pipefail", "-c", script], cwd=folder, env=os.environ | variables,
