@@ -84,7 +84,7 @@ const std::vector<Mutant>& Mutants() {
       {"S-03", "a proposal of an expired session is applied", ""},
       {"D-01", "the log is trimmed before the database is synced", ""},
       {"D-02", "a restart applies records that the database has", "I-20 I-23"},
-      {"D-03", "a database's note lacks the results of the sessions", ""},
+      {"D-03", "a database's note lacks the results of the sessions", "I-21"},
       {"W-01", "a write loses its number on the way to the leader", "I-110"},
       {"W-02", "a write that got no answer is called not applied", "I-110"},
       {"W-03", "a write returns before its own member has applied it", "I-110"},

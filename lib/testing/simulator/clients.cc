@@ -95,6 +95,7 @@ bool Clients::Repeat(size_t index, const absl::Status& status) {
   ClientCall& call = calls_[index];
   if (!call.id.has_value()) return false;
   call.may_have_applied = call.may_have_applied || status.ok() || OutcomeOf(status) == Outcome::kUnknown;
+  call.lacked_result |= ReasonOf(status) == Reason::kTooLarge && OutcomeOf(status) == Outcome::kUnknown;
   Session& session = sessions_[static_cast<size_t>(call.client)];
   if (ReasonOf(status) == Reason::kSessionExpired) {
     if (session.id == call.id->session) session.id.reset();

@@ -47,6 +47,7 @@ struct ClientCall {
   std::optional<ProposalId> id;
   int attempts = 0;
   bool may_have_applied = false;  // by an earlier attempt
+  bool lacked_result = false;     // an attempt was told that its result wasn't kept
 };
 
 class Clients {

@@ -9,12 +9,16 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
+#include "quorate/client_session.h"
 #include "testing/simulator/machine_watch.h"
 
 namespace quorate::testing::simulator {
 namespace {
 
 using Call = ClientCall;
+
+// More than a session spends on a result or a refusal, beside its text.
+constexpr size_t kResultOverheadMax = 256;
 
 std::string Name(const Call& call) {
   const absl::string_view what = call.kind == Call::Kind::kPropose ? call.call.record : call.call.query;
@@ -94,6 +98,9 @@ class Replay {
         return referee_->Fail("I-20", absl::StrCat("alone, the state machine refuses the record at offset ",
                                                    offset.value(), ": ", applied.message()));
       }
+      const size_t kept = kResultOverheadMax + result.size() + refusal.message().size();
+      result_bytes_ += kept;
+      largest_result_ = std::max(largest_result_, kept);
       if (!refusal.ok()) result = kRefusedAnswer;
       NoteState(record);
       if (const auto call = proposals_.find(offset); call != proposals_.end()) {
@@ -138,6 +145,14 @@ class Replay {
                                         proposals_.begin()->first.value(), " and isn't in the committed history"));
   }
 
+  // A session may drop a result only to stay within its limits.
+  void CheckResultsWereKept() {
+    if (largest_result_ > limits::kSessionResultBytesMax || result_bytes_ > limits::kSessionResultsBytesMax) return;
+    const auto call = std::ranges::find_if(clients_->calls(), &Call::lacked_result);
+    if (call == clients_->calls().end()) return;
+    referee_->Fail("I-21", absl::StrCat(Name(*call), " was repeated, and its small result hadn't been kept"));
+  }
+
  private:
   const History& history_;
   Clients* const clients_;
@@ -148,6 +163,8 @@ class Replay {
   StateTable* const states_;
   std::map<Offset, const Call*> proposals_;
   std::multimap<Offset, const Call*> reads_;
+  size_t result_bytes_ = 0;
+  size_t largest_result_ = 0;
 };
 
 // I-20: who was answered before another called comes before it.
@@ -294,6 +311,7 @@ void JudgeClients(const History& history, Clients* clients, StateMachine* fresh,
   Replay replay(history, clients, fresh, database, referee, answers);
   replay.Run();
   replay.CheckAcknowledged();
+  replay.CheckResultsWereKept();
   if (const SequentialModel* model = clients->workload()->model()) CheckWithModel(history, *clients, *model, referee);
 }
 
