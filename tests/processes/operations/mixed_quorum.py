@@ -5,12 +5,15 @@ must end with each acknowledged write.
 """
 
 import argparse
+import re
+from pathlib import Path
 
 from kv_members import Members, Writer, steady_writer
 from nodes import IDS, require, three_nodes, wait_until
 
 OLD_LEVEL = 1
-NEW_LEVEL = 4
+HEADER = Path(__file__).resolve().parents[3] / "include/quorate/quorum_level.h"
+NEW_LEVEL = int(re.findall(r"kQuorumLevelMax = (\d+)", HEADER.read_text())[0])
 WRITES_PER_STEP = 10
 WRITES_BEYOND_A_RISE = 400  # they take over 4 s, and a leader raises the level after 3 s
 
