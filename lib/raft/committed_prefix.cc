@@ -64,6 +64,15 @@ void CommittedPrefix::RefuseLeader(absl::string_view what) {
   Store();
 }
 
+bool CommittedPrefix::RefusesCutAt(Offset offset) {
+  if (offset >= end()) return false;
+  // M-19, M-25: a leader that lacks committed records was not elected by the rules.
+  RefuseLeader(absl::StrCat("node ", state_.leader.id().value(), ", leader of epoch ", state_.epoch.value(),
+                            ", has a log that parts from this one at offset ", offset.value(),
+                            ", below the high watermark ", end().value(), "; committed records are never truncated"));
+  return true;
+}
+
 bool CommittedPrefix::RefusesSnapshot(LogPosition id) {
   const Epoch last = end() > Offset(0) ? state_.log.epochs().EpochAt(end() - 1) : Epoch(0);
   // M-25. Epochs never fall along a log, so they also speak of the records that one side lacks.

@@ -36,6 +36,8 @@ class CommittedPrefix {
 
   // Halts, because the leader lacks committed records. The halt waits until a restart would come to the same result.
   void RefuseLeader(absl::string_view what);
+  // Calls RefuseLeader and returns true if the leader's log parts from this one at a committed `offset`.
+  bool RefusesCutAt(Offset offset);
   // Calls RefuseLeader and returns true if the leader's snapshot `id` must not replace this log.
   bool RefusesSnapshot(LogPosition id);
   bool is_halting() const { return !halt_cause_.empty(); }

@@ -145,8 +145,12 @@ void Following::On(const Message& message, const FetchResponse& response) {
 }
 
 void Following::OnSessionPush(Follower& role, const FetchResponse& response) {
+  if (response.snapshot.has_value()) {
+    // M-93: the snapshot replaces the whole log, so it only matters whether the logs part among committed records.
+    if (response.diverging.has_value() && committed_.RefusesCutAt(response.diverging->end)) return;
+    return snapshot_fetch_.OnSnapshotOffered(role, *response.snapshot);
+  }
   if (response.diverging.has_value()) return TruncateTo(role, *response.diverging);
-  if (response.snapshot.has_value()) return snapshot_fetch_.OnSnapshotOffered(role, *response.snapshot);
   if (response.base_offset > state_.log.end_offset()) return link_.OpenSession(role);  // a push was lost on the way
   if (!AppendFetched(role, response)) {
     role.session->reopen_at = state_.now + state_.timing.RetryBackoff();
@@ -230,13 +234,7 @@ void Following::TruncateTo(Follower& role, const LogPosition& diverging) {
     role.session->reopen_at = state_.now + state_.timing.RetryBackoff();
     return;
   }
-  if (new_end < committed_.end()) {
-    // M-19, M-25: a leader that lacks committed records was not elected by the rules.
-    return committed_.RefuseLeader(absl::StrCat("node ", state_.leader.id().value(), ", leader of epoch ",
-                                                state_.epoch.value(), ", has a log that parts from this one at offset ",
-                                                new_end.value(), ", below the high watermark ",
-                                                committed_.end().value(), "; committed records are never truncated"));
-  }
+  if (committed_.RefusesCutAt(new_end)) return;
   if (state_.log.epochs().EpochAt(new_end) != state_.log.end().epoch) QUORATE_MARK("C-07");
   state_.log.TruncateTo(new_end);
   state_.disk_wait.Truncated(new_end, state_.log.durable_end());

@@ -250,7 +250,9 @@ std::optional<FetchResponse> Leading::CheckPosition(const Message& message, cons
     // M-93: the replica first gives up the records that this log never had, or halts if they are committed.
     response.diverging =
         state_.log.lineage().FindDivergence({request.last_fetched_epoch, request.fetch_offset}, theirs);
-    if (response.diverging.has_value()) return response;
+    // A position in the replica's own last epoch ends the comparison, and goes with the snapshot. The replica must not
+    // cut its log there: the lineage may begin later than that epoch, and the position then lie inside a batch.
+    if (response.diverging.has_value() && response.diverging->epoch != request.last_fetched_epoch) return response;
     const bool has_no_room = state_.config.links_are_monitored && request.busy && request.credit_bytes == 0;
     response.snapshot = has_no_room ? snapshots_.Available() : snapshots_.ForFollower();
     return response;

@@ -48,6 +48,18 @@ TEST_CASE("M-25: a snapshot that contradicts a committed record stops the node")
   CHECK(DetailOf(*one.halt)->reason == Reason::kCorruption);
 }
 
+TEST_CASE("M-93: a divergence beside a snapshot cuts nothing, and stops the node if it is among committed records") {
+  SnapshotFollower one(WithSnapshot());
+  const bool is_committed = GENERATE(false, true);
+  FetchResponse answer = one.Push({}, 45);
+  answer.snapshot = At(4, 40);
+  answer.diverging = At(3, is_committed ? 19 : 22);
+  one.Receive(one.From(2, answer));
+  CHECK(one.core->log_end() == At(3, 25));
+  CHECK(one.halt.has_value() == is_committed);
+  CHECK(one.Count<SnapshotRequest>() == (is_committed ? 0 : 1));
+}
+
 TEST_CASE("C-12: a snapshot takes the place of a longer log that was never committed") {
   OneCoreSetup setup = SnapshotFollower::Default();
   setup.log = OneCore::Log(0, 60, 3);
