@@ -28,7 +28,10 @@ uint64_t LogCleaner::Base() const {
 
 bool LogCleaner::is_behind() const {
   const uint64_t segment = options_.storage.segment_bytes;
-  return log_.sizes().files > Base() / 4 * 7 + segment + std::max(segment, kSlackBytes) && !has_given_up_;
+  const uint64_t base = Base();
+  // The last batch that is let in must fit too. Records never wait before a pass is due.
+  const uint64_t lead = base / 4 - std::min<uint64_t>(log_.sizes().largest_entry, base / 4);
+  return log_.sizes().files > base / 2 * 3 + lead + segment + std::max(segment, kSlackBytes) && !has_given_up_;
 }
 
 void LogCleaner::Check() {

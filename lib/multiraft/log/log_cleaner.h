@@ -8,7 +8,8 @@
 // option log_bytes, or the size of the live entries if that is larger (M-181).
 //
 //   1.5 bases and a segment       a pass begins. It frees an eighth of a base, or one segment, and copies no more
-//   1.75 bases and two segments   the groups' records wait, so that no load can outrun the cleaner
+//   1.75 bases and two segments   the groups' records wait, so that no load can outrun the cleaner; sooner by the
+//                                 largest batch, up to a quarter of a base
 //
 // A disk that is short of room gets back nearly all that is dead. A pass whose next copy doesn't fit is given up.
 //

@@ -44,5 +44,6 @@ set(loads host_simulator_load host_simulator_uneven host_simulator_uneven_chance
 set_tests_properties(${loads} PROPERTIES LABELS simulator)
 quorate_timeout("${loads}" 600)
 add_test(NAME host_simulator_budgets COMMAND quorate-host-sim --budgets --first 1 --last 18)
-set_tests_properties(host_simulator_budgets PROPERTIES LABELS simulator)
-quorate_timeout(host_simulator_budgets 600)
+add_test(NAME host_simulator_large_batch COMMAND quorate-host-sim --budgets --first 785973760671)
+set_tests_properties(host_simulator_budgets host_simulator_large_batch PROPERTIES LABELS simulator)
+quorate_timeout("host_simulator_budgets;host_simulator_large_batch" 600)
