@@ -149,6 +149,7 @@ absl::Status Machine::Start() {
       absl::StrCat("node ", id(), " starts ", absl::StrJoin(extreme_settings_, " ", absl::PairFormatter("="))));
   network_->SetHostState(id(), HostState::kRunning);
   may_halt_ = disk_is_faulty_;
+  damaged_before_load_.reset();
   has_failed_directory_ = disk_is_faulty_ && directories() > 1;
   NodeDependencies dependencies;
   dependencies.clock = this;
@@ -185,7 +186,12 @@ void Machine::OnHalt(const absl::Status& cause) {
   report_->Trace(text);
   // As in Kafka, a broker halts when it can't register in time. Such a halt isn't a violation.
   const bool could_not_register = absl::StrContains(cause.message(), "initial.broker.registration.timeout.ms");
-  if (!may_halt_ && !in_conflict_ && !could_not_register) report_->Violate("keeps-running", text);
+  const bool could_not_load = damaged_before_load_ && absl::StrContains(cause.message(), *damaged_before_load_);
+  if (!may_halt_ && !in_conflict_ && !could_not_register && !could_not_load) report_->Violate("keeps-running", text);
+}
+
+void Machine::OnSnapshotDamaged(const std::string& path, Offset end) {
+  if (node_ != nullptr && node_->DescribeQuorum().applied_end < end) damaged_before_load_ = path;
 }
 
 void Machine::NoteMove(absl::string_view line) {

@@ -84,6 +84,8 @@ class Machine final : private Clock, private ExecutorFactory {
     may_halt_ = may_halt_ || trap.freezes;
     disk_.ArmTrap(std::move(trap));
   }
+  // The node may halt over this damaged snapshot, if it has yet to load it.
+  void OnSnapshotDamaged(const std::string& path, Offset end);
   void SetClockOffset(absl::Duration offset) { wall_offset_ = offset; }
   // A leap adds to the offset.
   void SetClockLeap(absl::Duration leap) { wall_leap_ = leap; }
@@ -158,7 +160,8 @@ class Machine final : private Clock, private ExecutorFactory {
   uint64_t log_lines_ = 0;
   bool has_failed_directory_ = false;
   bool disk_is_faulty_ = false;
-  bool may_halt_ = false;  // the disk was faulty at some time since this process started
+  bool may_halt_ = false;                           // the disk was faulty at some time since this process started
+  std::optional<std::string> damaged_before_load_;  // a snapshot's path
   bool in_conflict_ = false;
   bool drained_ = false;
   bool halted_ = false;

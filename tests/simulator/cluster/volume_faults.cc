@@ -112,6 +112,7 @@ void VolumeFaults::DamagePiece(EventKind kind, Machine& machine, const std::vect
                                           target.from.value(), " to ", target.to.value(), ", byte ", bit / 8));
     cluster_->report().Count(target.is_snapshot ? "metadata snapshots damaged" : "metadata batches damaged");
     if (machine.is_controller()) damaged_end_ = std::max(damaged_end_, target.to);
+    if (target.is_snapshot) machine.OnSnapshotDamaged(target.path, target.to);
     if (!target.is_snapshot) machine.metadata_log().damaged_batches[target.to] = target.from;
     if (kind == EventKind::kRemoveSnapshot) return machine.disk().RemoveTree(target.path);
     return machine.disk().FlipBitAt(target.path, target.position * 8 + bit);
