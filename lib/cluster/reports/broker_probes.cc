@@ -133,11 +133,11 @@ void BrokerProbes::Check(Instant due) {
   std::vector<const BrokerInfo*> to_report;
   std::vector<NodeId> to_log;
   size_t silent = 0;
-  absl::Duration round_trip;
+  std::optional<absl::Duration> farthest;
   for (const BrokerInfo* broker : chosen) {
     Target& target = targets_[broker->id];
     target.epoch = broker->epoch;
-    round_trip = std::max(round_trip, target.round_trip.value_or(absl::ZeroDuration()));
+    farthest = std::max(farthest, target.round_trip);
     if (target.silence >= std::max(TimeoutOf(target, now), own_timeout_.Get(now, parts_.bounds))) {
       target.suspected = true;
     }
@@ -150,7 +150,8 @@ void BrokerProbes::Check(Instant due) {
     target.log_again_at = now + kSilenceLogInterval;
     to_log.push_back(broker->id);
   }
-  parts_.contact->SetRoundTrip(round_trip);
+  // One response is enough to end the assumption, or a silent target would slow its own detection on a short link.
+  parts_.contact->SetRoundTrip(farthest.value_or(chosen.empty() ? absl::ZeroDuration() : kRoundTripMax));
   const bool is_lonely = silent > 0 && silent == chosen.size();
   lonely_checks_ = is_lonely ? std::min(lonely_checks_ + 1, kLonelyChecksUntilIsolated) : 0;
   parts_.contact->SetIsolated(lonely_checks_ == kLonelyChecksUntilIsolated);
