@@ -257,8 +257,10 @@ absl::Status StoreRecovery::Hole(Offset start) const {
   return MakeError(
       Reason::kCorruption, Outcome::kNotApplied,
       absl::StrCat("the log begins at offset ", start.value(), " and what came before it is lost: ", found,
-                   ". Restore the file, or replace this node's disk: move the data directory away, format a new one, "
-                   "and let the node join again under its new directory id. Without peers, restore a backup"));
+                   ". If the quorum has other voters, name one among this node's members or bootstrap servers: it "
+                   "then copies a snapshot. Otherwise restore the file, or replace this node's disk: move the data "
+                   "directory away, format a new one, and let the node join again under its new directory id. Without "
+                   "peers, restore a backup"));
 }
 
 std::string StoreRecovery::Damage() const {

@@ -43,6 +43,7 @@ simulator_test(simulator_full_in_burst TIMEOUT 900 ARGUMENTS --seeds 353..353 --
 simulator_test(simulator_full_behind_snapshot TIMEOUT 900 ARGUMENTS --seeds 20821001357..20821001357 --full)
 simulator_test(simulator_full_stranded TIMEOUT 900 ARGUMENTS --seeds 20821000469..20821000469 --full)
 simulator_test(simulator_rot TIMEOUT 900 ARGUMENTS --seeds 1..20 --rot)
+simulator_test(simulator_rot_at_founder TIMEOUT 900 ARGUMENTS --seeds 785973760400..785973760400 --rot)
 quorate_label(TESTS simulator_long simulator_disasters_long LABELS long)
 if(stored)
   simulator_test(simulator_stored TIMEOUT 600 ARGUMENTS --replay ${stored})

@@ -179,6 +179,9 @@ QuorumOptions Cluster::OptionsOf(const Node& node) const {
   options.self = node.key;
   if (IsFounder(node)) options.initial_voters = voters_;
   for (const Voter& voter : voters_) options.bootstrap_servers.push_back(voter.endpoints.front());
+  for (const auto& other : nodes_) {
+    if (node.names_all_nodes && other->index >= config_.voters) options.bootstrap_servers.push_back(other->endpoint);
+  }
   options.advertised_endpoints = {node.endpoint};
   options.priority = node.priority;
   options.timeouts = node.timeouts;
@@ -442,7 +445,11 @@ void Cluster::Trace(int node, absl::string_view what) const {
 }
 
 void Cluster::CouldNotStart(Node* node, const absl::Status& why) {
-  if (node->rot.has_value()) {
+  const bool names_only_itself = node->index == 0 && config_.voters == 1 && !node->names_all_nodes;
+  if (names_only_itself && node->heals && absl::StrContains(why.message(), "bootstrap servers")) {
+    // A sole founder learns of later voters only from its files. Its owner follows the advice, once.
+    node->names_all_nodes = true;
+  } else if (node->rot.has_value()) {
     // It refuses, and says which file it is (P7).
     if (!absl::StrContains(why.message(), node->rot->path)) {
       referee_->Fail("I-30", absl::StrCat("node ", node->index, " refuses to start without naming the damaged file ",

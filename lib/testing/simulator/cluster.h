@@ -70,6 +70,7 @@ class Cluster {
     std::string excuse;
     bool heals = false;             // its stores and its transport can repair its log
     bool vote_file_failed = false;  // the store is dead, even if only a write in the background has noticed
+    bool names_all_nodes = false;   // as its bootstrap servers; otherwise only the first voters
     std::optional<Rot> rot;
     std::optional<LostFiles> lost_files;
     bool lost = false;           // its disk went back in time: nothing more is expected of it
