@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "quorate/log_repair.h"
 #include "quorate/system.h"
 #include "storage/fixtures.h"
 #include "support/catch.h"
