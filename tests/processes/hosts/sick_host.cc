@@ -7,14 +7,13 @@
 //   load CALLERS BYTES 0     keeps so many writes under way
 //   record BYTES 0 0         writes one record
 //   disk|sink|apply MS 0 0   delays each sync, log line or Apply
-//   busy GROUPS 0 0          the load writes only to the first groups
+//   busy GROUPS 0 0          the load spares the groups that this host leads now, except so many
 //   put 0 0 0                calls Write on every group, whoever leads it, and prints "put FAILURES"
 //   report 0 0 0             prints "reported LEADERS COMMITS MESSAGES ELECTIONS HOSTS_DOWN ASLEEP BLOCKS"
 //   written 0 0 0            prints "written GROUP..." for the commits since the last such line
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -34,7 +33,6 @@ namespace {
 
 std::atomic<int> disk_ms, sink_ms, apply_ms, callers, record_bytes, under_way;
 std::atomic<int64_t> commits, elections, hosts_down;
-std::atomic<size_t> busy_groups{SIZE_MAX};
 
 // It ends early if the delay is lowered.
 void Delay(const std::atomic<int>& ms) {
@@ -81,6 +79,7 @@ struct LoadedShard final : quorate::StateMachine {
   }
 
   std::atomic<bool> leads{false};
+  std::atomic<bool> is_spared{false};
   std::atomic<bool> is_written{false};
   std::unique_ptr<quorate::QuorumNode> node;
 };
@@ -90,8 +89,8 @@ struct LoadedShard final : quorate::StateMachine {
   for (size_t next = 0;; usleep(10'000)) {
     int due = callers - under_way;
     for (size_t left = shards.size(); left > 0 && due > 0; --left) {
-      LoadedShard& shard = shards[next++ % std::min(shards.size(), busy_groups.load())];
-      if (!shard.leads) continue;
+      LoadedShard& shard = shards[next++ % shards.size()];
+      if (!shard.leads || shard.is_spared) continue;
       shard.Write(record_bytes);
       --due;
     }
@@ -121,7 +120,8 @@ void Obey(quorate::QuorumHost& host, std::deque<LoadedShard>& shards, const std:
       if (shard.leads) return shard.Write(first);
     }
   } else if (command == "busy") {
-    busy_groups = static_cast<size_t>(first);
+    int led = 0;
+    for (LoadedShard& shard : shards) shard.is_spared = shard.leads && ++led > first;
   } else if (command == "put") {
     std::cout << absl::StrCat("put ", CountFailedWrites(shards)) << std::endl;
   } else if (command == "report") {

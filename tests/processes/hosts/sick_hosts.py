@@ -147,7 +147,7 @@ def hung_apply(ward):
     """Too few groups are busy to use up the host's threads."""
     ward.start()
     ward.load()
-    ward.tell_all("busy", 100)
+    ward.tell_all("busy", 33)
     ward.rates()
     led = ward.reports()[SICK].leaders
     ward.hosts.send(SICK, "apply", FOREVER_MS)
