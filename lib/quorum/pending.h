@@ -14,6 +14,7 @@
 
 #include <atomic>
 #include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -113,9 +114,9 @@ class PendingProposals {
   std::deque<ProposalWaiterPtr> appended_;
   std::deque<ProposalWaiterPtr> applying_;
   std::vector<ProposalWaiterPtr> kept_;  // they precede appended_
-  std::deque<Failed> failed_;
-  uint64_t failed_through_ = 0;  // sequences up to here failed, or were committed
-  bool promises_ = false;        // places in the log were promised
+  std::list<Failed> failed_;             // it is mostly empty, and an empty deque allocates
+  uint64_t failed_through_ = 0;          // sequences up to here failed, or were committed
+  bool promises_ = false;                // places in the log were promised
   std::map<std::pair<Instant, uint64_t>, ProposalWaiterPtr> by_deadline_;  // those not yet completed
   std::map<std::pair<Instant, uint64_t>, ProposalWaiterPtr> held_;         // of queued_
   uint64_t held_through_ = 0;                                              // a sequence

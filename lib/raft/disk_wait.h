@@ -18,6 +18,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <optional>
 
 #include "absl/time/time.h"
@@ -60,7 +61,7 @@ class DiskWait {
     Instant since;
   };
   std::deque<Append> appends_;
-  std::deque<Store> stores_;
+  std::list<Store> stores_;  // it is mostly empty, and an empty deque allocates
 };
 
 // How long the other voters' disks take for what a leader appends. It lives as long as the leadership does.

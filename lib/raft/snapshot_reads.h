@@ -13,7 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <map>
 #include <optional>
 
@@ -43,7 +43,7 @@ class SnapshotReads {
     bool changed = false;  // since the read began
   };
   std::map<ReplicaKey, Question> questions_;
-  std::deque<ReplicaKey> turns_;
+  std::list<ReplicaKey> turns_;  // it is mostly empty, and an empty deque allocates
   size_t running_ = 0;
 };
 

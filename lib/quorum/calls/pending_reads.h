@@ -22,7 +22,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <map>
 #include <set>
 #include <utility>
@@ -101,9 +101,10 @@ class PendingReads {
   uint64_t last_probe_ = 0;
   std::map<uint64_t, Read> reads_;  // keyed by read id, so the oldest read is first
   std::set<std::pair<Instant, uint64_t>> by_deadline_;
-  std::deque<Probe> probes_;            // ordered by ascending `up_to`
-  std::deque<Confirmation> confirmed_;  // sorted by `up_to`, and also by `offset`
-  uint64_t failed_through_ = 0;         // FailAll has failed all reads with ids up to this one
+  // An empty list allocates nothing, unlike a deque, and a host has these for each of its groups.
+  std::list<Probe> probes_;            // ordered by ascending `up_to`
+  std::list<Confirmation> confirmed_;  // sorted by `up_to`, and also by `offset`
+  uint64_t failed_through_ = 0;        // FailAll has failed all reads with ids up to this one
   absl::Status failed_why_;
   Instant retry_at_;
   absl::Duration probe_distance_ = kProbeDistanceMin;
