@@ -11,7 +11,8 @@
 // attempt. Each member remembers the results that its own state machine computed, and the retry may reach any member.
 // The state machine must therefore compute the same results on every member.
 //
-// Write does all of that for you, on a member and on a ProposalClient.
+// Write does all of that for you, on a member and on a ProposalClient. A service with a protocol of its own hands each
+// client a session from QuorumMember::OpenSession, and passes the client's numbers on in WriteOptions::id.
 //
 // The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When the quorum holds too
 // many sessions or proposals, the least recently used session expires, and its proposals fail with kSessionExpired. A
@@ -21,7 +22,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "quorate/types.h"
 
 namespace quorate {
@@ -31,6 +35,11 @@ namespace quorate {
 struct SessionId {
   Epoch epoch = {};
   Offset offset = {};  // 0 means no session
+
+  // The text form, for a header or a field of the application's protocol: 24 hexadecimal digits.
+  [[nodiscard]] std::string ToString() const;
+  // Takes either letter case, and ignores white space around the text. Other text is kInvalidArgument.
+  static absl::StatusOr<SessionId> Parse(absl::string_view text);
   friend bool operator==(const SessionId&, const SessionId&) = default;
 };
 

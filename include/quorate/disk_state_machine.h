@@ -84,6 +84,11 @@ class DiskStateMachine : public StateMachine {
   // error outlives a restart, until the database is replaced.
   virtual absl::Status ProbeDatabaseFiles() { return absl::OkStatus(); }
 
+  // Ends all views of the database that other threads hold: their running calls are interrupted, and later ones fail
+  // with `cause`. The node calls it when it shuts down, and when its disk reaches the reserve. Unlike the other calls,
+  // it may come from any thread, also beside them. It must not wait for a view's holder.
+  virtual void RevokeDatabaseViews(const absl::Status& /*cause*/) {}
+
   // Asked once, before the first Open. The leader puts each migration into the log once all voters have it.
   [[nodiscard]] virtual DatabaseProgram DescribeDatabaseProgram() const { return {}; }
 

@@ -38,9 +38,11 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/backup.h"
+#include "quorate/leader_context.h"
 #include "quorate/log_sink.h"
 #include "quorate/member_service.h"
 #include "quorate/quorum_node.h"
+#include "quorate/read_result.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/tls.h"
 #include "quorate/transport_adapters.h"
@@ -118,26 +120,17 @@ struct QuorumMemberOptions {
   // The operation on which `authorize` decides before a method of `attach_rpc` runs, by the method's name. A method
   // that isn't listed serves whomever `tls` admits. Open fails if `attach_rpc` doesn't add a listed method.
   std::map<std::string, MemberAccess::Operation> rpc_operations = {};
+
+  // Work that only the leader does (quorate/leader_context.h). It runs on a thread of its own, once for each epoch in
+  // which this member leads, perhaps before Open returns. Two runs never overlap. It should return soon after its
+  // context has ended, because Shutdown and the next run wait for it.
+  std::function<void(LeaderContext& leader)> while_leading = {};
 };
 
 // Parses a list such as "1@host-1:9093, 2@[fd00::2]:9093", whose entries are separated by commas or white space.
 // Returns the voters in the order of their ids, each with one endpoint and without a directory id. Fails with
 // kInvalidArgument if the list is empty or malformed, or repeats an id or an address.
 absl::StatusOr<std::vector<Voter>> ParseMembers(absl::string_view text);
-
-namespace internal {
-template <typename T>
-struct WithStatus {
-  using Type =
-      std::conditional_t<std::is_void_v<T> || std::is_same_v<T, absl::Status>, absl::Status, absl::StatusOr<T>>;
-};
-template <typename T>
-struct WithStatus<absl::StatusOr<T>> : WithStatus<T> {};
-}  // namespace internal
-
-// The result of QuorumMember::Read: StatusOr<T> if the function returns T or StatusOr<T>, and otherwise a Status.
-template <typename F>
-using ReadResult = typename internal::WithStatus<std::remove_cvref_t<std::invoke_result_t<F&>>>::Type;
 
 class QuorumMember {
  public:
@@ -163,7 +156,8 @@ class QuorumMember {
   [[nodiscard]] std::vector<HealthProblem> Problems();
   // Calls QuorumNode::Backup, and blocks for its result. Don't call it from a callback of the node.
   absl::StatusOr<BackupInfo> Backup(const std::string& directory, absl::Duration timeout = absl::Hours(1));
-  // Calls QuorumNode::Shutdown, then stops the services and closes the port. The destructor releases the directory.
+  // Ends the leader's context and waits for `while_leading`. Then it calls QuorumNode::Shutdown, stops the services and
+  // closes the port. It is refused (kRefused) inside `while_leading`. The destructor releases the directory.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
   // Blocks until the process gets SIGTERM or SIGINT, or the node halts or is shut down, and then calls Shutdown.
   // Returns the cause of a halt, so that the process can exit and be restarted. It replaces the handlers of the two
@@ -182,19 +176,24 @@ class QuorumMember {
   void Write(std::string record, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done,
              absl::Duration timeout = absl::Seconds(5));
 
+  // Opens a session for a client of the application's own protocol, to be used in WriteOptions::id. These sessions
+  // count toward QuorumOptions::sessions_max. After an error, call it again.
+  absl::StatusOr<SessionId> OpenSession(absl::Duration timeout = absl::Seconds(5));
+  void OpenSession(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<SessionId>) &&> done);
+
   // Runs `read` on the apply thread, once the state has every write that had completed anywhere before this call. An
   // exception of `read` becomes the call's error.
   template <typename F>
   ReadResult<F> Read(F read, absl::Duration timeout = absl::Seconds(5)) {
     ReadResult<F> result;
-    const absl::Status ran = RunReadAndWait([&] { result = ResultOf(read); }, timeout);
+    const absl::Status ran = RunReadAndWait([&] { result = internal::ResultOf(read); }, timeout);
     if (!ran.ok()) result = ran;
     return result;
   }
   template <typename F>
   void Read(F read, absl::AnyInvocable<void(ReadResult<F>) &&> done, absl::Duration timeout = absl::Seconds(5)) {
     const auto result = std::make_shared<ReadResult<F>>();
-    RunRead([result, read = std::move(read)]() mutable { *result = ResultOf(read); }, timeout,
+    RunRead([result, read = std::move(read)]() mutable { *result = internal::ResultOf(read); }, timeout,
             [result, done = std::move(done)](const absl::Status& ran) mutable {
               if (!ran.ok()) *result = ran;
               if (done) std::move(done)(std::move(*result));
@@ -208,15 +207,6 @@ class QuorumMember {
   absl::StatusOr<ReplicaComparison> CompareReplicas(absl::Duration timeout = absl::Seconds(30));
 
  private:
-  template <typename F>
-  static ReadResult<F> ResultOf(F& read) {
-    if constexpr (std::is_void_v<std::invoke_result_t<F&>>) {
-      read();
-      return absl::OkStatus();
-    } else {
-      return read();
-    }
-  }
   void RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout);
 };

@@ -284,8 +284,12 @@ class QuorumNode {
   // ---- On any member (docs/manual/writing-and-reading.md). Each call follows the leader through elections until its
   // timeout, and fails with kUnsupportedVersion if it needs a member that runs an older release.
   // Like Propose, and applies the records once however often they have to be sent. OK: they are applied here. Writes
-  // that overlap may be applied in any order. Leave `id` and `expected_epoch` unset.
+  // that overlap may be applied in any order. `id` and `expected_epoch` work as in WriteOptions.
   virtual void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done);
+  // Runs `work` on one of the node's reader threads, beside Apply. An exception becomes the error. Unlike the other
+  // callbacks, `done` may run on any thread.
+  virtual void RunBesideApply(DeferredAnswer work, absl::Duration timeout,
+                              absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done);
   // Adds and removes one voter at a time until the voters are these. Their keys need no directory. Start the new ones
   // first. From then on no other node joins by itself. After an error the change may be half done: repeat the call.
   virtual void SetVoters(std::vector<Voter> voters, VoterChangeOptions options,

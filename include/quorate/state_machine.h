@@ -11,10 +11,12 @@
 #ifndef QUORATE_STATE_MACHINE_H_
 #define QUORATE_STATE_MACHINE_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -24,6 +26,9 @@
 
 namespace quorate {
 
+// For an id, a fencing token or a position in a feed, take the pair (epoch, offset), which only rises. The offset alone
+// begins again when a quorum is restored from a backup. The exception is a second restore of one backup: its pairs are
+// above the backup's, but may repeat those of the first restore.
 struct CommittedRecord {
   Offset offset;
   Epoch epoch;
@@ -50,6 +55,18 @@ struct Leadership {
   bool is_self = false;    // only true once this node's first record of the epoch is committed and applied
   friend bool operator==(const Leadership&, const Leadership&) = default;
 };
+
+// A record that the leader writes by itself once `time` has come (StateMachine::NextScheduledRecord).
+struct ScheduledRecord {
+  absl::Time time = absl::InfinitePast();  // on the clock of CommittedRecord::time
+  std::string data = {};
+  bool frees_space = false;  // as in WriteOptions
+  int32_t host_version = 0;  // likewise
+};
+
+// The long part of a query or a digest. It runs on one of the node's reader threads, beside Apply and beside others of
+// its kind, so it may use only what it has captured: a view of the state. It ends before the node has shut down.
+using DeferredAnswer = absl::AnyInvocable<absl::StatusOr<std::string>() &&>;
 
 // A moment of a state machine's state, to be written down while the state machine goes on. Used by one thread, which
 // may be another one than the apply thread; its calls may block.
@@ -91,7 +108,17 @@ class StateMachine {
   virtual absl::Status LoadSnapshot(SnapshotRecords& records, LogPosition position);
   // Stands in for QuorumOptions::digest where that is unset, as in sharded state. The same rules apply.
   virtual absl::StatusOr<std::string> DigestForComparison() { return absl::UnimplementedError("there is no digest"); }
-  // The latest leadership, after everything committed before it was applied. Epochs never go back.
+  // Takes a view of the state, and returns the function that computes DigestForComparison's bytes from it, so that a
+  // comparison doesn't hold up Apply. Null: DigestForComparison is called instead.
+  virtual absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() { return DeferredAnswer(); }
+  // The state's earliest timer, if it has one. The leader asks after each Apply, after a snapshot's load, and when it
+  // begins to lead. At that time it writes the record, in its own epoch. The record may come early, late, twice, or
+  // when nothing is due any more, so let Apply treat it as "do what is due at `record.time`". Must be quick, and must
+  // not change the state.
+  virtual absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() { return std::nullopt; }
+  // The latest leadership, after everything committed before it was applied. Epochs never go back. When the node stops,
+  // a last report has no `is_self`, unless a callback destroys the node. The news waits for the apply thread, so a slow
+  // Apply or read delays it: for work that only the leader may do, use QuorumMemberOptions::while_leading.
   virtual void OnLeadership(const Leadership& leadership) { (void)leadership; }
   // True for a DiskStateMachine, so that a node can refuse one that is passed as a plain StateMachine.
   [[nodiscard]] virtual bool keeps_state_on_disk() const { return false; }

@@ -7,12 +7,15 @@
 #define QUORATE_WRITE_OPTIONS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "quorate/client_session.h"
 #include "quorate/language.h"
+#include "quorate/types.h"
 
 namespace quorate {
 
@@ -23,6 +26,17 @@ struct WriteOptions {
   // Above 0: the write fails with kUnsupportedVersion unless the programs of all voters can read records of that
   // version (quorate/host_version.h). A ClusterMember and a ProposalClient need quorum level 4 for it.
   int32_t host_version = 0;
+
+  // Only a QuorumMember takes the next two. Calls by key and a ProposalClient refuse them with kInvalidArgument.
+  //
+  // The write fails with kEpochMismatch unless this very member leads that epoch. It is never passed on to another
+  // leader. Once it is appended, it may still end as unknown and commit.
+  std::optional<Epoch> expected_epoch = {};
+  // For a client that repeats its command at any member (quorate/client_session.h). The record applies once, however
+  // often it is written with this id, and each write gets the first one's result. The session comes from
+  // QuorumMember::OpenSession; once it has expired, the write fails with kSessionExpired. An error's "not applied"
+  // covers only this call, not earlier ones with the same id.
+  std::optional<ProposalId> id = {};
 };
 
 // Gets what Apply left as the record's result. After an error, OutcomeOf says whether the record may still take effect.

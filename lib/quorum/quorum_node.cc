@@ -362,6 +362,12 @@ void QuorumNode::Write(Proposal /*proposal*/, absl::AnyInvocable<void(absl::Stat
     std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode lacks Write"));
 }
 
+void QuorumNode::RunBesideApply(DeferredAnswer /*work*/, absl::Duration /*timeout*/,
+                                absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) {
+  if (done)
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode has no readers"));
+}
+
 void QuorumNode::SetVoters(std::vector<Voter> /*voters*/, VoterChangeOptions /*options*/,
                            absl::AnyInvocable<void(absl::Status) &&> done) {
   if (done)
