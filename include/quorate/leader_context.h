@@ -15,6 +15,7 @@
 #ifndef QUORATE_LEADER_CONTEXT_H_
 #define QUORATE_LEADER_CONTEXT_H_
 
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -30,15 +31,21 @@ namespace quorate {
 
 class LeaderContext {
  public:
+  // Its destructor withdraws a callback of OnEnd, or waits for one that runs. So the callback may use local variables.
+  class EndCallback {
+   public:
+    virtual ~EndCallback() = default;
+  };
+
   // Every later leadership, of any member, has a higher one.
   [[nodiscard]] virtual Epoch epoch() const = 0;
   // Once false, it stays false.
   [[nodiscard]] virtual bool IsLeading() const = 0;
   // Waits for `duration`, which may be infinite, or until the context ends. Returns IsLeading().
   virtual bool Sleep(absl::Duration duration) = 0;
-  // Runs `callback` once, on another thread, when the context ends or the function returns. It is for waking what waits
-  // elsewhere, such as a socket or a child process. If the context has ended already, it runs inside this call.
-  virtual void OnEnd(absl::AnyInvocable<void() &&> callback) = 0;
+  // Runs `callback` on another thread when the context ends, to wake what waits elsewhere, such as a socket or a child
+  // process. If the context has ended already, it runs inside this call. Keep the result for as long as that is wanted.
+  [[nodiscard]] virtual std::unique_ptr<EndCallback> OnEnd(absl::AnyInvocable<void() &&> callback) = 0;
 
   // QuorumMember::Write, with this epoch as `options.expected_epoch`. The context's end wakes it. It then fails with
   // kEpochMismatch, and OutcomeOf says whether the record may still take effect.
