@@ -13,6 +13,7 @@
 #include "quorate/disk_state_machine.h"
 #include "quorate/log_sinks.h"
 #include "quorate/member_service.h"
+#include "quorate/persistent_map.h"
 #include "quorate/proposal_client.h"
 #include "quorate/quorum_host.h"
 #include "quorate/quorum_member.h"

@@ -63,6 +63,7 @@ class AclTable : public RefCounted {
   using Key = std::tuple<AclResourceType, AclPatternType, absl::string_view, absl::string_view, absl::string_view,
                          AclOperation, AclPermission>;
   struct Less {
+    using is_transparent = void;
     static Key KeyOf(const AclBinding& acl) {
       return {acl.resource_type, acl.pattern_type, acl.resource_name, acl.principal,
               acl.host,          acl.operation,    acl.permission};
