@@ -129,6 +129,7 @@ std::vector<Ban> Bans() {
         // These block their caller, and poll a state whose changes nothing announces.
         "lib/multiraft/quorum_host.cc", "lib/node/cluster_member.cc", "lib/service/member/quorum_member.cc",
         "lib/service/member/run_until_signalled.cc", "lib/node/test_cluster/test_cluster.cc",
+        "lib/service/test_quorum/test_quorum.cc",
         // Their delays are the fault.
         "tests/processes/hosts/sick_host.cc", "tests/processes/entry_points/faults.cc",
         "tests/processes/entry_points/load.cc"},

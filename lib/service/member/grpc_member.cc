@@ -42,6 +42,11 @@ absl::StatusOr<std::unique_ptr<MemberService>> ServeClients(const RemoteClients&
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::Open(QuorumMemberOptions options) {
+  return service::OpenGrpcMember(std::move(options), nullptr);
+}
+
+absl::StatusOr<std::unique_ptr<QuorumMember>> service::OpenGrpcMember(QuorumMemberOptions options,
+                                                                      const NetworkWrapper& wrap) {
   GrpcListener* listener = nullptr;
   const bool use_tcp = options.listener.serve_tcp;
   service::MemberNetwork network;
@@ -71,7 +76,7 @@ absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::Open(QuorumMemberOpt
       return !attached.ok() || attach_rpc == nullptr ? attached : attach_rpc(node, server);
     };
   }
-  return service::OpenMember(std::move(options), network);
+  return service::OpenMember(std::move(options), wrap == nullptr ? network : wrap(network));
 }
 
 }  // namespace quorate

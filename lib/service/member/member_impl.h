@@ -22,6 +22,11 @@ struct MemberNetwork {
 // Opens the member. `options.attach` is ignored.
 absl::StatusOr<std::unique_ptr<QuorumMember>> OpenMember(QuorumMemberOptions options, const MemberNetwork& network);
 
+// Lets a TestQuorum put its faults between a member and its network.
+using NetworkWrapper = std::function<MemberNetwork(MemberNetwork)>;
+// QuorumMember::Open, in quorate::service. `wrap` may be null.
+absl::StatusOr<std::unique_ptr<QuorumMember>> OpenGrpcMember(QuorumMemberOptions options, const NetworkWrapper& wrap);
+
 }  // namespace quorate::service
 
 #endif  // QUORATE_SERVICE_MEMBER_MEMBER_IMPL_H_
