@@ -142,6 +142,7 @@ absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
     sqlite_ = std::move(parts);
   }
   sqlite_->files->ExpectPragmas();
+  sqlite_->runner.codes().ExpectChoice(true);
   sqlite_->room.Release();
   absl::Status status = sqlite_->transaction.RollBack();
   if (status.ok()) status = sqlite_->migrations.Load();
@@ -178,6 +179,7 @@ absl::Status SqliteStateMachine::Commit(absl::string_view note) {
   absl::Status status = sqlite_->transaction.Begin();
   if (status.ok()) status = sqlite_->first_schema.Remember();
   if (status.ok()) status = sqlite_->transaction.Commit(note);
+  sqlite_->runner.codes().ExpectChoice(false);
   sqlite_->room.Committed(applied_migrations());
   return status;
 }
@@ -201,7 +203,9 @@ absl::Status SqliteStateMachine::ProbeDatabaseFiles() {
 
 absl::StatusOr<std::string> SqliteStateMachine::DigestForComparison() {
   if (sqlite_ == nullptr) return SqliteIsClosed();
+  sqlite_->runner.codes().Begin();
   absl::StatusOr<std::string> digest = databases::DigestSqlite(db());
+  sqlite_->runner.codes().End();
   if (!digest.ok()) sqlite_->files->NoticeDamage();
   return digest;
 }

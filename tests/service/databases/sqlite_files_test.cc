@@ -44,11 +44,10 @@ TEST_CASE("A failed sync in SQLite's automatic checkpoint fails the commit, and 
     REQUIRE(blobs.Write("INSERT INTO t VALUES (1)").ok());
     sqlite3_file* file = nullptr;
     REQUIRE(sqlite3_file_control(blobs.db(), "main", which, &file) == SQLITE_OK);
-    sqlite3_io_methods failing = *file->pMethods;
-    failing.xSync = [](sqlite3_file*, int) { return SQLITE_IOERR_FSYNC; };
-    const sqlite3_io_methods* const sound = std::exchange(file->pMethods, &failing);
+    auto& sync = const_cast<sqlite3_io_methods*>(file->pMethods)->xSync;  // each file has its own
+    const auto sound = std::exchange(sync, [](sqlite3_file*, int) { return SQLITE_IOERR_FSYNC; });
     CHECK_THAT(blobs.Write("INSERT INTO t VALUES (zeroblob(5000000))").ToString(), matchers::Contains("I/O error"));
-    file->pMethods = sound;
+    sync = sound;
     CHECK_FALSE(blobs.Sync().ok());
   }
   SqliteBlobs restarted(root.path());

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
+#include "service/databases/sqlite/file_failures.h"
 
 namespace quorate::databases {
 namespace {
@@ -60,14 +61,17 @@ const char* ClockVfsName() {
   // SQLite's list owns it for good.
   auto* const vfs = new ClockVfs{{}, name};
   vfs->iVersion = 2;
-  vfs->szOsFile = inner->szOsFile;
+  vfs->szOsFile = WatchedSqliteFileBytes(inner);
   vfs->mxPathname = inner->mxPathname;
   vfs->zName = vfs->name.c_str();
   vfs->pAppData = inner;
   vfs->xCurrentTimeInt64 = ReadSqlTime;
+  vfs->xOpen = [](sqlite3_vfs* self, const char* path, sqlite3_file* file, int flags, int* out_flags) {
+    return OpenWatchedSqliteFile(InnerVfs(self), path, file, flags, out_flags);
+  };
   using V = sqlite3_vfs;
-  PassOnToInnerVfs<&V::xOpen, &V::xDelete, &V::xAccess, &V::xFullPathname, &V::xDlOpen, &V::xDlError, &V::xDlSym,
-                   &V::xDlClose, &V::xRandomness, &V::xSleep, &V::xCurrentTime>(vfs);
+  PassOnToInnerVfs<&V::xDelete, &V::xAccess, &V::xFullPathname, &V::xDlOpen, &V::xDlError, &V::xDlSym, &V::xDlClose,
+                   &V::xRandomness, &V::xSleep, &V::xCurrentTime>(vfs);
   if (inner->xGetLastError != nullptr) PassOnToInnerVfs<&V::xGetLastError>(vfs);
   sqlite3_vfs_register(vfs, 0);
   return vfs->zName;

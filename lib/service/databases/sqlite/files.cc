@@ -7,6 +7,7 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "service/databases/sqlite/copies.h"
+#include "service/databases/sqlite/errors.h"
 #include "storage/directory_hold.h"
 
 namespace quorate::databases {
@@ -146,9 +147,7 @@ absl::Status SqliteFiles::Commit(absl::FunctionRef<absl::Status()> commit) {
 }
 
 void SqliteFiles::NoticeDamage() {
-  // A full-text index may be out of step with its content on all members alike.
-  if (sqlite3_extended_errcode(db()) == SQLITE_CORRUPT_VTAB) return;
-  if (SqliteCode(db()) == SQLITE_CORRUPT || SqliteCode(db()) == SQLITE_NOTADB) is_damaged_ = true;
+  if (CauseOfSqlError(sqlite3_extended_errcode(db())) == SqlCause::kDamage) is_damaged_ = true;
 }
 
 // SQLite keeps writing to its open files after they were removed.

@@ -137,6 +137,9 @@ absl::Status SqliteMigrations::Run(const LoggedMigration& migration) {
 
   SqlScope scope{SqlScope::Kind::kMigration, migration.offset, migration.time, migration.text};
   runner_->Within(scope, [&] { runner_->RunScript(std::string(migration.text), [](sqlite3_stmt*) {}); });
+  // The Commit would otherwise be the first to write the changes of full-text indexes, and couldn't refuse them.
+  if (scope.verdict().ok()) scope.fault = runner_->RunOwn("SAVEPOINT quorate_record");
+  if (scope.verdict().ok()) runner_->Release(scope);
   if (scope.verdict().ok()) CheckNames(scope);
   if (scope.verdict().ok()) CheckResult(scope);
   status = scope.fault;
@@ -150,6 +153,7 @@ absl::Status SqliteMigrations::Run(const LoggedMigration& migration) {
     return status;
   }
   status.Update(transaction_->RollBack());
+  status.Update(runner_->ReconnectVirtualTables());
   status.Update(SwitchForeignKeys(had_foreign_keys != 0));
   if (!status.ok()) return status;
   if (migration.refusal == nullptr) return scope.refusal;

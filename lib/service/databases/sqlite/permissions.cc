@@ -96,6 +96,7 @@ int AuthorizeSql(SqlScope& scope, int action, const char* first, const char* sec
     case SQLITE_TRANSACTION:
       return is_migration && !IsSqlWord(first, {"ROLLBACK"}) ? SQLITE_IGNORE : DenySql(scope, first);
     case SQLITE_SAVEPOINT:
+      scope.has_rolled_back |= IsSqlWord(first, {"ROLLBACK"});
       return scope.is_from_client || IsSqlWord(second, {"quorate_record"}) ? DenySql(scope, "the savepoint ", second)
                                                                            : SQLITE_OK;
     case SQLITE_ATTACH:

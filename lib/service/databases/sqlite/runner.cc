@@ -1,11 +1,12 @@
 #include "service/databases/sqlite/runner.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/match.h"
 #include "service/databases/sqlite/permissions.h"
+#include "service/databases/sqlite/step_limit.h"
 #include "service/databases/sqlite/tokens.h"
 
 namespace quorate::databases {
@@ -13,36 +14,6 @@ namespace {
 
 constexpr size_t kClientRowsBytesMax = 64u << 20;
 constexpr size_t kSqlValueBytes = 64;  // not sizeof, which may differ between members
-// A virtual table's inner statements count their steps across records, and so each may add a tick at any time. With
-// many ticks, that matters only close to the limit.
-constexpr int kTicksPerStepLimit = 1000;
-
-// SQLite reports some mistakes as SQLITE_SCHEMA if it has yet to load the schema.
-bool IsSqlMistake(sqlite3* db) { return SqliteCode(db) == SQLITE_ERROR || SqliteCode(db) == SQLITE_SCHEMA; }
-
-bool IsDueToData(sqlite3* db, const SqlScope& scope) {
-  switch (SqliteCode(db)) {
-    case SQLITE_CONSTRAINT:
-      return sqlite3_extended_errcode(db) != SQLITE_CONSTRAINT_COMMITHOOK;
-    case SQLITE_MISMATCH:
-    case SQLITE_TOOBIG:
-    case SQLITE_AUTH:
-    case SQLITE_RANGE:
-      return true;
-    case SQLITE_INTERRUPT:
-      return !scope.refusal.ok();
-    case SQLITE_FULL:
-      return scope.has_largest_rowid;
-    case SQLITE_LOCKED:
-      // The statement changes an R-tree while it reads it.
-      return sqlite3_extended_errcode(db) == SQLITE_LOCKED_VTAB;
-    case SQLITE_CORRUPT:
-      // A full-text index says so if the application hasn't kept it in step with its content table.
-      return sqlite3_extended_errcode(db) == SQLITE_CORRUPT_VTAB;
-    default:
-      return IsSqlMistake(db);
-  }
-}
 
 }  // namespace
 
@@ -58,7 +29,6 @@ absl::Status SqlRunner::InstallRules() {
   const auto watch_rowid = [](void* current, int action, const char*, const char*, sqlite3_int64 rowid) {
     SqlScope* const scope = *static_cast<SqlScope**>(current);
     if (scope == nullptr || rowid != INT64_MAX || action == SQLITE_DELETE) return;
-    scope->has_largest_rowid = true;
     scope->Refuse("the largest rowid is reserved");
   };
   sqlite3_set_authorizer(db_, authorize, &scope_);
@@ -72,11 +42,7 @@ absl::Status SqlRunner::InstallRules() {
 void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
   scope.fault = InstallRules();
   const bool writes = scope.kind != SqlScope::Kind::kRead;
-  // A schema that SQLite has changed in memory can give other plans, and so another order of rows, than the same schema
-  // after a restart.
-  if (writes && std::exchange(must_read_schema_, false)) {
-    scope.fault.Update(ExecSqlite(db_, "PRAGMA writable_schema = RESET"));
-  }
+  if (writes) scope.fault.Update(ReadSchemaIfDue());
   // changes() and last_insert_rowid() begin at 0. Only a statement can set the former.
   if (writes) scope.fault.Update(RunOwn("DELETE FROM main.quorate_note WHERE id = 0"));
   if (!scope.fault.ok()) return;
@@ -94,6 +60,20 @@ void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
   }
 }
 
+// A schema that SQLite has changed in memory can give other plans, and so another order of rows, than the same schema
+// after a restart. Reading it anew also disconnects the virtual tables.
+absl::Status SqlRunner::ReadSchemaIfDue() {
+  return std::exchange(must_read_schema_, false) ? ExecSqlite(db_, "PRAGMA writable_schema = RESET") : absl::OkStatus();
+}
+
+absl::Status SqlRunner::ReconnectVirtualTables() {
+  const absl::StatusOr<bool> has_any =
+      FindsOwn("SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table'");
+  if (!has_any.ok() || !*has_any) return has_any.status();
+  ForgetSchema();
+  return ReadSchemaIfDue();
+}
+
 void SqlRunner::ForgetSchema() {
   must_read_schema_ = true;
   ForgetStatements();
@@ -106,9 +86,23 @@ void SqlRunner::ForgetStatements() {
 }
 
 void SqlRunner::Blame(SqlScope& scope) {
-  if (IsDueToData(db_, scope)) return scope.Refuse(sqlite3_errmsg(db_));
+  const int code = sqlite3_extended_errcode(db_);
+  const bool is_full = SqliteCode(db_) == SQLITE_FULL;
+  const std::string why = is_full ? "a table has used up its rowids, or a full-text index its segments"  //
+                                  : sqlite3_errmsg(db_);
+  const absl::Status error = SqliteError(db_);
   files_->NoticeDamage();
-  scope.fault.Update(SqliteError(db_));
+  SqlEvidence evidence{SqliteFileFailures() != scope.file_failures, !scope.refusal.ok()};
+  SqlScope* const current = std::exchange(scope_, nullptr);
+  evidence.has_room = is_full && HasRoomToGrow(db_);
+  scope_ = current;
+  if (CauseOfSqlError(code, evidence) != SqlCause::kData) return scope.fault.Update(error);
+  scope.lacks_rowids |= is_full && scope.refusal.ok();
+  scope.Refuse(why);
+}
+
+bool SqlRunner::IsMistakeInScope() const {
+  return scope_ != nullptr && IsSqlMistake(db_) && SqliteFileFailures() == scope_->file_failures;
 }
 
 absl::Status SqlRunner::Failure() {
@@ -121,14 +115,15 @@ absl::Status SqlRunner::Failure() {
 }
 
 absl::Status SqlRunner::FailureToPrepare() {
-  if (scope_ == nullptr || !scope_->verdict().ok() || !IsSqlMistake(db_)) return Failure();
+  if (!IsMistakeInScope() || !scope_->verdict().ok()) return Failure();
+  if (absl::EndsWith(sqlite3_errmsg(db_), " may not be modified")) scope_->protected_write = sqlite3_errmsg(db_);
   return absl::InvalidArgumentError(SqliteError(db_).message());
 }
 
 // After a change of the schema, a cached statement fails in its first step. A restarted member fails to prepare it, and
 // both must come to the same verdict.
 absl::Status SqlRunner::FailureOfCached(const std::string& text) {
-  if (scope_ == nullptr || !IsSqlMistake(db_) || !IsInTransaction(db_)) return Failure();
+  if (!IsMistakeInScope() || !IsInTransaction(db_)) return Failure();
   const std::string why = sqlite3_errmsg(db_);
   if (PrepareSqlite(db_, text.c_str()) == nullptr) return FailureToPrepare();
   scope_->Refuse(why);
@@ -150,6 +145,8 @@ absl::StatusOr<SqliteStatement> SqlRunner::PrepareOne(const std::string& text) {
 
 // Returns false if the connection has an error.
 bool SqlRunner::Step(sqlite3_stmt* statement, OnRow on_row) {
+  codes_.Begin();
+  const absl::Cleanup restore = [this] { codes_.End(); };
   int code = sqlite3_step(statement);
   for (; code == SQLITE_ROW; code = sqlite3_step(statement)) {
     on_row(statement);
@@ -185,8 +182,11 @@ absl::Status SqlRunner::RunOne(const std::string& text, Bind bind, OnRow on_row)
   } else if (code != SQLITE_OK || !Step(statement->get(), on_row)) {
     status = was_cached ? FailureOfCached(text) : Failure();
   }
+  const bool has_tried_to_write = was_outside && sqlite3_stmt_readonly(statement->get()) == 0;
   if (is_reusable) cache.Put(text, *std::move(statement));
   if (scope_ != nullptr) status.Update(scope_->verdict());
+  // A read's write fails only at its commit.
+  if (has_tried_to_write && !status.ok() && scope_ == nullptr) status.Update(ReconnectVirtualTables());
   if (!status.ok() || !was_outside || !IsInTransaction(db_)) return status;
   // The next record would commit what a read has written in this transaction, on this member alone.
   if (absl::Status ended = RunOwn("ROLLBACK"); !ended.ok()) return ended;
@@ -194,16 +194,9 @@ absl::Status SqlRunner::RunOne(const std::string& text, Bind bind, OnRow on_row)
 }
 
 void SqlRunner::RunScript(const std::string& text, OnRow on_row) {
-  const auto tick = [](void* self) {
-    auto& runner = *static_cast<SqlRunner*>(self);
-    if (++runner.ticks_ < kTicksPerStepLimit) return 0;
-    runner.scope_->Refuse("the SQL takes more than client_steps_max steps");
-    return 1;
-  };
   SqlScope& scope = *scope_;
-  const bool is_limited = scope.is_from_client && client_steps_max_ > 0;
+  StepLimit limit(db_, &scope, scope.is_from_client ? client_steps_max_ : 0);
   const std::string outer_keyword = scope.keyword;
-  ticks_ = 0;
   // SQLite would stop there, perhaps before a WHERE.
   if (text.find('\0') != std::string::npos) scope.Refuse("the text has a NUL byte");
   for (const char* rest = text.c_str(); *rest != '\0' && scope.verdict().ok();) {
@@ -213,9 +206,9 @@ void SqlRunner::RunScript(const std::string& text, OnRow on_row) {
     if (statement == nullptr) continue;
     CheckSqlStatement(scope, statement.get());
     if (!scope.verdict().ok()) break;
-    if (is_limited) sqlite3_progress_handler(db_, std::max(client_steps_max_ / kTicksPerStepLimit, 1), tick, this);
-    const absl::Cleanup unlimit = [&] { sqlite3_progress_handler(db_, 0, nullptr, nullptr); };
-    if (!Step(statement.get(), on_row)) Blame(scope);
+    bool has_run = false;
+    limit.Count([&] { has_run = Step(statement.get(), on_row); });
+    if (!has_run) Blame(scope);
   }
   scope.keyword = outer_keyword;
   if (scope.changes_schema) ForgetStatements();
@@ -244,6 +237,23 @@ absl::Status SqlRunner::RunOwn(const std::string& text, absl::Span<const SqlValu
   }
   own_.Put(text, std::move(statement));
   return absl::OkStatus();
+}
+
+absl::StatusOr<bool> SqlRunner::FindsOwn(const std::string& text) {
+  SqliteStatement statement = own_.Take(text);
+  if (statement == nullptr) statement = PrepareSqlite(db_, text.c_str());
+  const int code = statement == nullptr ? SQLITE_ERROR : sqlite3_step(statement.get());
+  if (code != SQLITE_ROW && code != SQLITE_DONE) return Failure();
+  own_.Put(text, std::move(statement));
+  return code == SQLITE_ROW;
+}
+
+void SqlRunner::Release(SqlScope& scope) {
+  const std::string text = "RELEASE quorate_record";
+  SqliteStatement statement = own_.Take(text);
+  if (statement == nullptr) statement = PrepareSqlite(db_, text.c_str());
+  if (statement == nullptr || !Step(statement.get(), [](sqlite3_stmt*) {})) return Blame(scope);
+  own_.Put(text, std::move(statement));
 }
 
 }  // namespace quorate::databases

@@ -1,7 +1,7 @@
 // File: service/databases/sqlite/runner.h
 //
-// Runs the application's SQL, and decides whom an error is due to: the data, the program or the machine
-// (docs/internals/sqlite.md). Only the apply thread uses it.
+// Runs the application's SQL, and turns each error into a verdict by its cause: the data, the program or the machine
+// (errors.h). Only the apply thread uses it.
 #ifndef QUORATE_SERVICE_DATABASES_SQLITE_RUNNER_H_
 #define QUORATE_SERVICE_DATABASES_SQLITE_RUNNER_H_
 
@@ -9,6 +9,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "service/databases/sqlite/connection.h"
+#include "service/databases/sqlite/errors.h"
 #include "service/databases/sqlite/files.h"
 #include "service/databases/sqlite/functions.h"
 #include "service/databases/sqlite/scope.h"
@@ -22,7 +23,7 @@ class SqlRunner {
   using OnRow = absl::FunctionRef<void(sqlite3_stmt*)>;
 
   SqlRunner(SqliteFiles* files, int32_t client_steps_max)
-      : files_(files), db_(files->db()), client_steps_max_(client_steps_max), functions_(db_, &scope_) {}
+      : files_(files), db_(files->db()), client_steps_max_(client_steps_max), codes_(db_), functions_(db_, &scope_) {}
 
   // Calls `body`, whose SQL follows the rules of `scope`, and leaves the verdict there.
   void Within(SqlScope& scope, absl::FunctionRef<void()> body);
@@ -35,13 +36,24 @@ class SqlRunner {
   // For the library's recurring statements, outside of a scope.
   absl::Status RunOwn(const std::string& text, absl::Span<const SqlValue> parameters = {});
 
+  // As RunOwn, for a query.
+  absl::StatusOr<bool> FindsOwn(const std::string& text);
+  // Releases the savepoint quorate_record. Full-text indexes write their changes only then, so that can still refuse
+  // `scope`. The savepoint is gone in any case.
+  void Release(SqlScope& scope);
+  [[nodiscard]] ExtendedSqlCodes& codes() { return codes_; }
+
   // Puts the connection's last error into the verdict of `scope`.
   void Blame(SqlScope& scope);
   // Must follow whatever may have changed the schema outside of a scope.
   void ForgetSchema();
+  // Must follow a rollback, outside of a scope. A virtual table may keep settings that the rollback has undone.
+  absl::Status ReconnectVirtualTables();
 
  private:
   absl::Status InstallRules();
+  absl::Status ReadSchemaIfDue();
+  [[nodiscard]] bool IsMistakeInScope() const;
   void ForgetStatements();
   absl::StatusOr<SqliteStatement> PrepareOne(const std::string& text);
   bool Step(sqlite3_stmt* statement, OnRow on_row);
@@ -55,7 +67,7 @@ class SqlRunner {
   SqlScope* scope_ = nullptr;
   bool has_rules_ = false;
   bool must_read_schema_ = false;
-  int ticks_ = 0;  // of the progress handler, in the running script
+  ExtendedSqlCodes codes_;
   SqlFunctions functions_;
   // SQLite authorizes a statement when it is prepared, so a record can't use one that a read has left.
   StatementCache scoped_, unscoped_, own_;

@@ -6,6 +6,7 @@
 #ifndef QUORATE_SERVICE_DATABASES_SQLITE_SCOPE_H_
 #define QUORATE_SERVICE_DATABASES_SQLITE_SCOPE_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -14,6 +15,7 @@
 #include "base/xoshiro.h"
 #include "quorate/types.h"
 #include "service/databases/sqlite/clock.h"
+#include "service/databases/sqlite/file_failures.h"
 
 namespace quorate::databases {
 
@@ -37,13 +39,18 @@ struct SqlScope {
   Offset offset = {};
   absl::Time time = {};
   absl::string_view data = {};
+  bool counts_roughly = false;  // see step_limit.h
 
   std::optional<FixedSqlTime> clock = {};
   std::optional<Xoshiro> random = {};  // made at its first use
   std::string keyword = {};            // of the running statement; empty for those on the application's own handles
   bool is_from_client = false;
   bool changes_schema = false;
-  bool has_largest_rowid = false;
+  uint64_t file_failures = SqliteFileFailures();  // at its start
+  bool has_rolled_back = false;                   // to a savepoint of the application's
+  bool is_count_close = false;                    // the verdict needs an exact count of steps
+  bool lacks_rowids = false;                      // the refusal may be due to a used-up AUTOINCREMENT counter
+  std::string protected_write = {};               // why a write to a virtual table's inner table couldn't be prepared
 
   absl::Status refusal = {};  // every member meets it
   absl::Status fault = {};    // of this machine

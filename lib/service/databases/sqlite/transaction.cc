@@ -17,6 +17,13 @@ bool ViolatesDeferredKey(sqlite3* db) {
   return violates != 0;
 }
 
+constexpr char kUsedUpCounters[] = "FROM main.sqlite_sequence WHERE CAST(seq AS INTEGER) = 9223372036854775807";
+
+bool HasSqlCounters(sqlite3* db) {
+  return sqlite3_table_column_metadata(db, "main", "sqlite_sequence", nullptr, nullptr, nullptr, nullptr, nullptr,
+                                       nullptr) == SQLITE_OK;
+}
+
 }  // namespace
 
 absl::Status SharedTransaction::Begin() {
@@ -37,22 +44,62 @@ absl::Status SharedTransaction::Apply(absl::Span<const CommittedRecord> records,
       if (!IsInTransaction(db_)) return EndedTransaction(record);
       continue;
     }
-    const absl::StatusOr<bool> took_effect = ApplyWhole(record, rules);
-    if (!took_effect.ok()) return took_effect.status();
-    if (*took_effect) kept_.push_back({record.offset, record.epoch, record.time, std::string(record.data)});
-    if (IsInTransaction(db_)) continue;
-    if (absl::Status repeated = Repeat(record, rules); !repeated.ok()) return repeated;
+    if (absl::Status applied = ApplyToVerdict(record, rules); !applied.ok()) return applied;
   }
   return absl::OkStatus();
 }
 
-absl::StatusOr<bool> SharedTransaction::ApplyWhole(const CommittedRecord& record, RecordRules rules) {
-  if (absl::Status marked = runner_->RunOwn("SAVEPOINT quorate_record"); !marked.ok()) return marked;
+absl::Status SharedTransaction::ApplyToVerdict(const CommittedRecord& record, RecordRules rules) {
+  for (Attempt attempt;;) {
+    const absl::StatusOr<Ending> ending = ApplyWhole(record, rules, &attempt);
+    if (!ending.ok()) return ending.status();
+    if (*ending == Ending::kApplied) {
+      kept_.push_back({record.offset, record.epoch, record.time, std::string(record.data), attempt.rewinds_counters});
+    }
+    absl::Status status = IsInTransaction(db_) ? absl::OkStatus() : Repeat(record, rules);
+    if (!status.ok() || *ending != Ending::kOpen) return status;
+    if (record.result != nullptr) record.result->clear();
+  }
+}
+
+absl::Status SharedTransaction::BeginRecord(const Attempt& attempt) {
+  if (attempt.steps == Attempt::Steps::kExact) runner_->ForgetSchema();
+  absl::Status marked = runner_->RunOwn("SAVEPOINT quorate_record");
+  if (!marked.ok() || !attempt.rewinds_counters || !HasSqlCounters(db_)) return marked;
+  // Without its counter, a table goes on after its largest rowid.
+  return runner_->RunOwn(absl::StrCat("DELETE ", kUsedUpCounters));
+}
+
+void SharedTransaction::CheckRecordsEnd(SqlScope& scope) {
+  if (scope.kind == SqlScope::Kind::kRecord && ViolatesDeferredKey(db_)) scope.Refuse("FOREIGN KEY constraint failed");
+}
+
+absl::Status SharedTransaction::KeepRecord(SqlScope& scope) {
+  runner_->Release(scope);
+  if (!scope.fault.ok()) return scope.fault;
+  if (scope.refusal.ok()) return scope.has_rolled_back ? runner_->ReconnectVirtualTables() : absl::OkStatus();
+  return IsInTransaction(db_) ? runner_->RunOwn("ROLLBACK") : absl::OkStatus();
+}
+
+absl::Status SharedTransaction::UndoRecord(bool has_changed_rows) {
+  absl::Status undone;
+  if (IsInTransaction(db_)) {
+    undone = runner_->RunOwn("ROLLBACK TO quorate_record");
+    if (undone.ok()) undone = runner_->RunOwn("RELEASE quorate_record");
+  }
+  return undone.ok() && has_changed_rows ? runner_->ReconnectVirtualTables() : undone;
+}
+
+absl::StatusOr<SharedTransaction::Ending> SharedTransaction::ApplyWhole(const CommittedRecord& record,
+                                                                        RecordRules rules, Attempt* attempt) {
+  if (absl::Status begun = BeginRecord(*attempt); !begun.ok()) return begun;
   const bool is_early = rules == RecordRules::kEarly;
   SqlScope scope{is_early ? SqlScope::Kind::kEarlyRecord : SqlScope::Kind::kRecord, record.offset, record.time,
                  record.data};
+  scope.counts_roughly = attempt->steps != Attempt::Steps::kExact;
   record_ = &scope;
   const absl::Cleanup leave = [this] { record_ = nullptr; };
+  const int64_t changes = sqlite3_total_changes64(db_);
   absl::Status refusal;
   CommittedRecord passed = record;
   passed.refusal = &refusal;
@@ -64,25 +111,31 @@ absl::StatusOr<bool> SharedTransaction::ApplyWhole(const CommittedRecord& record
   is_early ? call() : runner_->Within(scope, call);
 
   if (!scope.fault.ok()) return scope.fault;
+  const bool must_count = scope.is_count_close && attempt->steps == Attempt::Steps::kRough;
+  const bool must_rewind = scope.lacks_rowids && !is_early && !attempt->rewinds_counters;
+  if (must_count || must_rewind) {
+    if (must_count) attempt->steps = Attempt::Steps::kExact;
+    if (!must_count) attempt->rewinds_counters = true;
+    if (absl::Status undone = UndoRecord(/*has_changed_rows=*/true); !undone.ok()) return undone;
+    return Ending::kOpen;
+  }
+  // No program can write to such a table, so a halt would have no way out.
+  if (!returned.ok() && !scope.protected_write.empty()) scope.Refuse(scope.protected_write);
   if (scope.refusal.ok() && !returned.ok()) return returned;
   if (scope.refusal.ok() && refusal.ok()) {
     if (!IsInTransaction(db_)) return EndedTransaction(record);
-    if (is_early || !ViolatesDeferredKey(db_)) {
-      if (absl::Status released = runner_->RunOwn("RELEASE quorate_record"); !released.ok()) return released;
-      return true;
-    }
-    scope.Refuse("FOREIGN KEY constraint failed");
+    CheckRecordsEnd(scope);
   }
-  if (IsInTransaction(db_)) {
-    absl::Status undone = runner_->RunOwn("ROLLBACK TO quorate_record");
-    if (undone.ok()) undone = runner_->RunOwn("RELEASE quorate_record");
-    if (!undone.ok()) return undone;
-  }
+  const bool is_kept = scope.verdict().ok() && refusal.ok();
+  absl::Status ended = scope.fault;
+  if (ended.ok()) ended = is_kept ? KeepRecord(scope) : UndoRecord(sqlite3_total_changes64(db_) != changes);
+  if (!ended.ok()) return ended;
+  if (is_kept && scope.refusal.ok()) return Ending::kApplied;
   // Before the first migration, a program may put the error into the result, as its members of release 0.5 do.
-  if (!is_early || !returned.ok()) refusal.Update(scope.refusal);
+  if (!is_early || !returned.ok() || is_kept) refusal.Update(scope.refusal);
   if (!refusal.ok() && record.result != nullptr) record.result->clear();
   if (record.refusal != nullptr) *record.refusal = refusal;
-  return false;
+  return Ending::kRefused;
 }
 
 absl::Status SharedTransaction::Repeat(const CommittedRecord& culprit, RecordRules rules) {
@@ -90,10 +143,11 @@ absl::Status SharedTransaction::Repeat(const CommittedRecord& culprit, RecordRul
   runner_->ForgetSchema();
   if (absl::Status begun = Begin(); !begun.ok()) return begun;
   for (const KeptRecord& kept : kept_) {
-    const absl::StatusOr<bool> took_effect =
-        ApplyWhole({kept.offset, kept.epoch, kept.data, nullptr, kept.time}, rules);
-    if (!took_effect.ok()) return took_effect.status();
-    if (*took_effect) continue;
+    Attempt attempt{Attempt::Steps::kKnownToFit, kept.rewinds_counters};
+    const absl::StatusOr<Ending> ending =
+        ApplyWhole({kept.offset, kept.epoch, kept.data, nullptr, kept.time}, rules, &attempt);
+    if (!ending.ok()) return ending.status();
+    if (*ending == Ending::kApplied) continue;
     return absl::InternalError(absl::StrCat("SQLite: the record at offset ", kept.offset.value(),
                                             " was refused when it was applied again: ApplyRecord must depend only on "
                                             "the record and the database"));

@@ -4,7 +4,8 @@
 // in it, and applies whole or not at all.
 //
 // Some errors make SQLite roll back the whole transaction: OR ROLLBACK, RAISE(ROLLBACK) and an interrupt. The records
-// before the failing one are then applied again. Only the apply thread uses the class.
+// before the failing one are then applied again. A record also gets another attempt if its first leaves the verdict
+// open. Only the apply thread uses the class.
 #ifndef QUORATE_SERVICE_DATABASES_SQLITE_TRANSACTION_H_
 #define QUORATE_SERVICE_DATABASES_SQLITE_TRANSACTION_H_
 
@@ -40,15 +41,28 @@ class SharedTransaction {
   absl::Status RollBack();
 
  private:
+  struct Attempt {
+    enum class Steps { kRough, kExact, kKnownToFit };
+    Steps steps = Steps::kRough;  // see step_limit.h
+    bool rewinds_counters = false;
+  };
+  enum class Ending { kApplied, kRefused, kOpen };
   struct KeptRecord {
     Offset offset;
     Epoch epoch;
     absl::Time time;
     std::string data;
+    bool rewinds_counters;
   };
 
-  // Returns whether the record has taken effect. If not, the transaction may have ended.
-  absl::StatusOr<bool> ApplyWhole(const CommittedRecord& record, RecordRules rules);
+  absl::Status ApplyToVerdict(const CommittedRecord& record, RecordRules rules);
+  // Unless the record is applied, the transaction may have ended. With kOpen, `*attempt` becomes the next one.
+  absl::StatusOr<Ending> ApplyWhole(const CommittedRecord& record, RecordRules rules, Attempt* attempt);
+  absl::Status BeginRecord(const Attempt& attempt);
+  // Either may end the transaction. KeepRecord may still refuse the scope, and has then undone the record.
+  absl::Status KeepRecord(SqlScope& scope);
+  absl::Status UndoRecord(bool has_changed_rows);
+  void CheckRecordsEnd(SqlScope& scope);
   absl::Status Repeat(const CommittedRecord& culprit, RecordRules rules);
 
   SqliteFiles* const files_;
