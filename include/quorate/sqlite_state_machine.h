@@ -13,6 +13,7 @@
 // From the first migration on, a record applies whole or is refused, and its SQL has one result on all members.
 //
 // Link quorate::sqlite. Call the methods only on the apply thread: in ApplyRecord, a read, a query or a digest.
+// Other threads read through a View.
 #ifndef QUORATE_SQLITE_STATE_MACHINE_H_
 #define QUORATE_SQLITE_STATE_MACHINE_H_
 
@@ -30,12 +31,14 @@
 #include "quorate/disk_state_machine.h"
 #include "quorate/environment.h"
 #include "quorate/sql_value.h"
+#include "quorate/sqlite_view.h"
 
 struct sqlite3;
 
 namespace quorate {
 
-// All but `directory` and `migration_room_factor` decide what a record does, so the members must agree on them.
+// All but `directory`, `migration_room_factor` and the views' limits decide what a record does, so the members must
+// agree on them.
 struct SqliteOptions {
   // Each member needs its own. The database is the file "database.sqlite" in it, whose tables "quorate_note" and
   // "quorate_migrations" are the library's.
@@ -45,6 +48,7 @@ struct SqliteOptions {
   // Each has any number of statements, and runs as one transaction. Add to the end, and edit only one that has failed.
   std::vector<std::string> migrations = {};
   // Registers functions and collations, and sets pragmas. It runs on a new connection, before your other SQL.
+  // Views have further, read-only connections. Functions run on those at the same time, and on other threads.
   std::function<absl::Status(sqlite3* db)> set_up = {};
   // Foreign keys are checked and enforced from the migration with this number on. INT32_MAX: never. The earlier ones
   // say so in their logged text, so a change that reaches an applied one counts as an edit.
@@ -53,6 +57,10 @@ struct SqliteOptions {
   int32_t client_steps_max = 50'000'000;
   // A migration that rewrites rows waits until this member's disk has so many times their size free. 0: it never waits.
   double migration_room_factor = 2;
+  // View fails with kOverloaded while so many are open. Each takes two file descriptors, and a page cache.
+  int32_t views_max = 64;
+  // All views are revoked when the write-ahead log has grown by so many bytes since the last moment without one.
+  uint64_t view_wal_bytes_max = uint64_t{256} << 20;
 };
 
 class SqliteStateMachine : public DiskStateMachine {
@@ -82,6 +90,10 @@ class SqliteStateMachine : public DiskStateMachine {
   // program needs a migration, which may be empty.
   absl::StatusOr<SqlRows> RunClientSql(const std::string& statements);
 
+  // The present state, for reads on any thread while Apply goes on. Call it in a read or a query: in ApplyRecord it
+  // fails. The view has what `set_up` gives a connection, and nothing that you have done to db().
+  absl::StatusOr<SqliteView> View();
+
   // The schema's number. While a new release is rolled out, it is below the number of that release's migrations.
   [[nodiscard]] int32_t applied_migrations() const;
   // The connection, for SQLite's own API. It stays the same from the first Open on. Leave its commit hook alone, and in
@@ -95,6 +107,7 @@ class SqliteStateMachine : public DiskStateMachine {
   void Checkpoint(const std::string& directory, Done done) override;
   absl::Status Install(const std::string& directory) override;
   absl::Status ProbeDatabaseFiles() override;
+  void RevokeDatabaseViews(const absl::Status& cause) override;
   [[nodiscard]] DatabaseProgram DescribeDatabaseProgram() const override;
   absl::Status CheckRoomForMigration(int32_t number) override;
   absl::Status ApplyLoggedMigration(const LoggedMigration& migration) override;
@@ -109,11 +122,15 @@ class SqliteStateMachine : public DiskStateMachine {
   virtual absl::Status ApplyRecord(const CommittedRecord& record) = 0;
   // Opens that transaction, unless it is open. A LoadSnapshot calls this first.
   absl::Status Begin();
+  // Return this from CaptureDigestForComparison, and a comparison doesn't hold up Apply. It gives the bytes of this
+  // class's DigestForComparison, and may call the functions of `set_up` on another thread.
+  absl::StatusOr<DeferredAnswer> DigestFromView();
 
  private:
   struct SqliteParts;
 
   const SqliteOptions sqlite_options_;
+  const std::unique_ptr<databases::SqliteViews> sqlite_views_;
   std::unique_ptr<SqliteParts> sqlite_;  // null until the first Open
 };
 

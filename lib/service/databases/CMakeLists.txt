@@ -3,6 +3,7 @@ set(sqlite_parts clock.cc connection.cc copies.cc digest.cc files.cc first_schem
                  migrations.cc permissions.cc runner.cc sql_value.cc statement_cache.cc stored_calls.cc tokens.cc
                  transaction.cc)
 list(APPEND sqlite_parts errors.cc file_failures.cc step_limit.cc)
+list(APPEND sqlite_parts read_connection.cc views.cc)
 list(TRANSFORM sqlite_parts PREPEND sqlite/)
 set(rocksdb_parts rocksdb_folder.cc)
 foreach(database sqlite rocksdb)

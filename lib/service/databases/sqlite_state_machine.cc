@@ -14,6 +14,7 @@
 #include "service/databases/sqlite/runner.h"
 #include "service/databases/sqlite/tokens.h"
 #include "service/databases/sqlite/transaction.h"
+#include "service/databases/sqlite/views.h"
 
 namespace quorate {
 namespace {
@@ -61,9 +62,10 @@ struct SqliteStateMachine::SqliteParts {
 };
 
 SqliteStateMachine::SqliteStateMachine(SqliteOptions options)
-    : sqlite_options_(CompleteSqliteOptions(std::move(options))) {}
+    : sqlite_options_(CompleteSqliteOptions(std::move(options))),
+      sqlite_views_(std::make_unique<databases::SqliteViews>(&sqlite_options_)) {}
 
-SqliteStateMachine::~SqliteStateMachine() = default;
+SqliteStateMachine::~SqliteStateMachine() { sqlite_views_->Close(databases::ViewWasClosed()); }
 
 sqlite3* SqliteStateMachine::db() const { return sqlite_ == nullptr ? nullptr : sqlite_->files->db(); }
 
@@ -121,6 +123,21 @@ absl::StatusOr<SqlRows> SqliteStateMachine::RunClientSql(const std::string& stat
 absl::Status SqliteStateMachine::Begin() {
   return sqlite_ == nullptr ? SqliteIsClosed() : sqlite_->transaction.BeginForOthers();
 }
+
+// ---- Views ----
+
+absl::StatusOr<SqliteView> SqliteStateMachine::View() {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  if (!sqlite_->transaction.is_committed()) return databases::ViewNeedsCommit();
+  return sqlite_views_->Take(*sqlite_->files, applied_migrations());
+}
+
+absl::StatusOr<DeferredAnswer> SqliteStateMachine::DigestFromView() {
+  if (sqlite_ == nullptr || !sqlite_->transaction.is_committed()) return DeferredAnswer();
+  return sqlite_views_->CaptureDigest(*sqlite_->files, applied_migrations());
+}
+
+void SqliteStateMachine::RevokeDatabaseViews(const absl::Status& cause) { sqlite_views_->Revoke(cause); }
 
 // ---- The node's calls ----
 
@@ -180,6 +197,7 @@ absl::Status SqliteStateMachine::Commit(absl::string_view note) {
   if (status.ok()) status = sqlite_->first_schema.Remember();
   if (status.ok()) status = sqlite_->transaction.Commit(note);
   sqlite_->runner.codes().ExpectChoice(false);
+  if (status.ok()) sqlite_views_->LimitLog(*sqlite_->files);
   sqlite_->room.Committed(applied_migrations());
   return status;
 }
@@ -193,12 +211,15 @@ void SqliteStateMachine::Checkpoint(const std::string& directory, Done done) {
 
 absl::Status SqliteStateMachine::Install(const std::string& directory) {
   if (sqlite_ == nullptr) return SqliteIsClosed();
+  sqlite_views_->Close(databases::ViewWasReplaced());
   const absl::Status ended = sqlite_->transaction.RollBack();
-  return ended.ok() ? sqlite_->files->Install(directory) : ended;
+  return ended.ok() ? sqlite_->files->Install(directory, [this] { sqlite_views_->AwaitClosed(); }) : ended;
 }
 
 absl::Status SqliteStateMachine::ProbeDatabaseFiles() {
-  return sqlite_ == nullptr ? SqliteIsClosed() : sqlite_->files->Probe();
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  sqlite_views_->Tend(*sqlite_->files);
+  return sqlite_->files->Probe();
 }
 
 absl::StatusOr<std::string> SqliteStateMachine::DigestForComparison() {

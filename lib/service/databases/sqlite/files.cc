@@ -17,6 +17,8 @@ namespace {
 constexpr int64_t kShrinkStepBytes = 1 << 20;
 constexpr int kShrinkStepsPerCommit = 16;
 constexpr int kShrinkStepsPerProbe = 4;
+// A log that readers have let grow to so many times its usual length gives its space back.
+constexpr int kLongLogFactor = 4;
 
 int64_t ShrinkStepPages(sqlite3* db) {
   constexpr int kIncremental = 2;
@@ -81,7 +83,10 @@ void SqliteFiles::WatchLog() {
   log_pages_max_ = pages_max;
   const auto committed = [](void* self, sqlite3*, const char*, int pages) {
     auto& files = *static_cast<SqliteFiles*>(self);
-    if (pages >= files.log_pages_max_) files.WriteLogBack(SQLITE_CHECKPOINT_PASSIVE);
+    if (pages < files.held_log_pages_) files.held_log_pages_ = 0;
+    // Each attempt may sync the log, so beside readers not every commit makes one.
+    if (pages < files.held_log_pages_ + files.log_pages_max_) return SQLITE_OK;
+    files.held_log_pages_ = files.WriteLogBack(SQLITE_CHECKPOINT_PASSIVE) ? 0 : pages;
     return SQLITE_OK;
   };
   sqlite3_wal_hook(db(), committed, this);
@@ -100,6 +105,27 @@ bool SqliteFiles::WriteLogBack(int mode) {
   // A checkpoint doesn't verify what it copies. The next start does.
   sqlite3_db_config(db(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
   return false;
+}
+
+bool SqliteFiles::TruncateLog() {
+  sqlite3_busy_timeout(db(), 0);  // or it would wait for readers
+  const bool is_empty = WriteLogBack(SQLITE_CHECKPOINT_TRUNCATE);
+  sqlite3_busy_timeout(db(), kSqliteBusyMs);
+  return is_empty;
+}
+
+void SqliteFiles::CatchUpOnLog() {
+  if (held_log_pages_ == 0 || IsInTransaction(db())) return;
+  const bool is_long = held_log_pages_ >= kLongLogFactor * log_pages_max_;
+  if (is_long ? TruncateLog() : WriteLogBack(SQLITE_CHECKPOINT_PASSIVE)) held_log_pages_ = 0;
+}
+
+uint64_t SqliteFiles::LogBytes() {
+  sqlite3_file* log = nullptr;
+  sqlite3_int64 bytes = 0;
+  sqlite3_file_control(db(), "main", SQLITE_FCNTL_JOURNAL_POINTER, static_cast<void*>(&log));
+  if (log != nullptr && log->pMethods != nullptr) log->pMethods->xFileSize(log, &bytes);
+  return static_cast<uint64_t>(bytes);
 }
 
 int64_t SqliteFiles::FreePages() {
@@ -125,9 +151,7 @@ void SqliteFiles::Shrink(int steps) {
     if (!WriteLogBack(SQLITE_CHECKPOINT_PASSIVE)) return;
     should_shrink_ = FreePages() > 0;
   }
-  sqlite3_busy_timeout(db(), 0);  // or it would wait for readers
-  WriteLogBack(SQLITE_CHECKPOINT_TRUNCATE);
-  sqlite3_busy_timeout(db(), kSqliteBusyMs);
+  TruncateLog();
 }
 
 absl::Status SqliteFiles::AllowCommits(absl::FunctionRef<absl::Status()> body) {
@@ -147,7 +171,7 @@ absl::Status SqliteFiles::Commit(absl::FunctionRef<absl::Status()> commit) {
 }
 
 void SqliteFiles::NoticeDamage() {
-  if (CauseOfSqlError(sqlite3_extended_errcode(db())) == SqlCause::kDamage) is_damaged_ = true;
+  if (CauseOfSqlError(sqlite3_extended_errcode(db())) == SqlCause::kDamage) *is_damaged_ = true;
 }
 
 // SQLite keeps writing to its open files after they were removed.
@@ -160,7 +184,7 @@ absl::Status SqliteFiles::CheckExists() {
 }
 
 absl::Status SqliteFiles::Probe() {
-  if (is_damaged_) return absl::DataLossError(absl::StrCat("SQLite: the database in ", directory_, " is damaged"));
+  if (*is_damaged_) return absl::DataLossError(absl::StrCat("SQLite: the database in ", directory_, " is damaged"));
   if (absl::Status exists = CheckExists(); !exists.ok()) return exists;
   // A member whose disk is full gets no more commits.
   Shrink(kShrinkStepsPerProbe);
@@ -188,24 +212,26 @@ void SqliteFiles::Checkpoint(const std::string& directory, DiskStateMachine::Don
   if (absl::Status fits = CheckRoomForSqlite(from->get(), directory); !fits.ok()) return std::move(done)(fits);
   AddSqlStandIns(db(), from->get());
   if (copier_ == nullptr) copier_ = ThreadExecutorFactory()->MakeSerial("quorate-sqlite");
-  copier_->Post([this, from = *std::move(from), to = *std::move(to), done = std::move(done)]() mutable {
-    absl::Status copied = CheckSqlitePages(from.get());
-    if (!copied.ok()) is_damaged_ = true;
-    if (copied.ok()) copied = CopySqlite(from.get(), to.get());
-    from.reset();
-    to.reset();
-    std::move(done)(copied);
-  });
+  copier_->Post(
+      [is_damaged = is_damaged_, from = *std::move(from), to = *std::move(to), done = std::move(done)]() mutable {
+        absl::Status copied = CheckSqlitePages(from.get());
+        if (!copied.ok()) *is_damaged = true;
+        if (copied.ok()) copied = CopySqlite(from.get(), to.get());
+        from.reset();
+        to.reset();
+        std::move(done)(copied);
+      });
 }
 
-absl::Status SqliteFiles::Install(const std::string& directory) {
+absl::Status SqliteFiles::Install(const std::string& directory, absl::FunctionRef<void()> await_readers) {
   const absl::StatusOr<SqliteConnection> received = OpenSqlite(directory + kSqliteFile, "SELECT id FROM quorate_note");
   if (!received.ok()) return received.status();
+  if (SqliteNumber(received->get(), "PRAGMA page_size") != SqliteNumber(db(), "PRAGMA page_size")) await_readers();
   WatchLog();
   if (absl::Status copied = AllowCommits([&] { return ReplaceSqlite(received->get(), db()); }); !copied.ok()) {
     return copied;
   }
-  is_damaged_ = false;
+  is_damaged_ = std::make_shared<std::atomic<bool>>(false);
   shrink_pages_ = ShrinkStepPages(received->get());
   should_shrink_ = false;
   return Sync();

@@ -35,18 +35,26 @@ class SqliteFiles {
   // The application's Open may yet set wal_autocheckpoint, which removes the library's hook.
   void ExpectPragmas() { watches_log_ = false; }
 
-  // As in DiskStateMachine.
+  // For views. Another thread sets the flag if it meets damage, and Install makes a new one.
+  [[nodiscard]] std::shared_ptr<std::atomic<bool>> damage_flag() const { return is_damaged_; }
+  absl::Status CheckExists();
+  // The size of the write-ahead log's file.
+  uint64_t LogBytes();
+  // Writes the log back, if a reader has kept the last attempt from that.
+  void CatchUpOnLog();
+
+  // As in DiskStateMachine. Install calls `await_readers` if it needs all other connections closed.
   absl::Status Sync();
   void Checkpoint(const std::string& directory, DiskStateMachine::Done done);
-  absl::Status Install(const std::string& directory);
+  absl::Status Install(const std::string& directory, absl::FunctionRef<void()> await_readers);
   absl::Status Probe();
 
  private:
   absl::Status Lock();
   absl::Status Connect();
-  absl::Status CheckExists();
   void WatchLog();
   bool WriteLogBack(int mode);
+  bool TruncateLog();
   int64_t FreePages();
   void Shrink(int steps);
 
@@ -55,10 +63,11 @@ class SqliteFiles {
   bool may_commit_ = false;
   bool watches_log_ = false;
   int64_t log_pages_max_ = 0;
-  int64_t shrink_pages_ = 0;  // of one step; 0: this file can't shrink
+  int64_t held_log_pages_ = 0;  // the log's length when it last couldn't be written back; 0 once it could
+  int64_t shrink_pages_ = 0;    // of one step; 0: this file can't shrink
   bool should_shrink_ = false;
   absl::Status failure_;  // of a write or a sync whose data may be lost
-  std::atomic<bool> is_damaged_{false};
+  std::shared_ptr<std::atomic<bool>> is_damaged_ = std::make_shared<std::atomic<bool>>(false);
   SqliteConnection db_;
   SqliteStatement count_free_pages_;
   std::unique_ptr<Executor> copier_;  // null until the first checkpoint

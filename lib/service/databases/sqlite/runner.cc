@@ -17,6 +17,11 @@ constexpr size_t kSqlValueBytes = 64;  // not sizeof, which may differ between m
 
 }  // namespace
 
+void CountClientRow(SqlScope& scope, const SqlRow& row, size_t* bytes) {
+  for (const SqlValue& value : row) *bytes += kSqlValueBytes + value.text().size();
+  if (*bytes > kClientRowsBytesMax) scope.Refuse("the rows take more than 64 MiB");
+}
+
 // This waits for the first scope, so that a program without migrations keeps its hooks and SQLite's functions.
 absl::Status SqlRunner::InstallRules() {
   if (has_rules_) return absl::OkStatus();
@@ -220,8 +225,7 @@ absl::StatusOr<SqlRows> SqlRunner::RunForClient(const std::string& text) {
   const bool was_from_client = std::exchange(scope_->is_from_client, true);
   RunScript(text, [&](sqlite3_stmt* statement) {
     rows.push_back(CurrentSqlRow(statement));
-    for (const SqlValue& value : rows.back()) bytes += kSqlValueBytes + value.text().size();
-    if (bytes > kClientRowsBytesMax) scope_->Refuse("the rows take more than 64 MiB");
+    CountClientRow(*scope_, rows.back(), &bytes);
   });
   scope_->is_from_client = was_from_client;
   if (!scope_->verdict().ok()) return scope_->verdict();

@@ -17,6 +17,9 @@
 
 namespace quorate::databases {
 
+// Adds the size of `row` to `*bytes`, and refuses the scope if a client may not have so many. Any thread may call it.
+void CountClientRow(SqlScope& scope, const SqlRow& row, size_t* bytes);
+
 class SqlRunner {
  public:
   using Bind = absl::FunctionRef<int(sqlite3_stmt*)>;  // returns SQLite's code

@@ -39,6 +39,8 @@ class SharedTransaction {
   absl::StatusOr<SqlRows> RunForClient(const std::string& text);
   absl::Status Commit(absl::string_view note);
   absl::Status RollBack();
+  // Whether no record runs, and other connections see all that this one does.
+  [[nodiscard]] bool is_committed() const { return record_ == nullptr && !IsInTransaction(db_); }
 
  private:
   struct Attempt {
