@@ -8,6 +8,7 @@
 //   };
 //
 // Link quorate::rocksdb. Call the methods only on the apply thread: in ApplyRecord, a read, a query or a digest.
+// Other threads read through a View.
 #ifndef QUORATE_ROCKSDB_STATE_MACHINE_H_
 #define QUORATE_ROCKSDB_STATE_MACHINE_H_
 
@@ -21,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "quorate/disk_state_machine.h"
+#include "quorate/rocksdb_view.h"
 
 namespace rocksdb {
 class ColumnFamilyHandle;
@@ -42,15 +44,23 @@ class RocksDbStateMachine : public DiskStateMachine {
                       const std::vector<rocksdb::ColumnFamilyDescriptor>& families);
   ~RocksDbStateMachine() override;
 
-  // These two see the changes of all earlier records, committed or not. Scan visits the keys from `first` on, in order,
-  // until `visit` returns false. `visit` must not write.
+  // These see the changes of all earlier records, committed or not. Scan visits the keys from `first` on, in order,
+  // until `visit` returns false, and ScanBackward those from `last` down. Both begin with that key if it exists, and
+  // visit all if it is empty. `visit` must not write.
   absl::StatusOr<std::optional<std::string>> Get(absl::string_view key);
   absl::Status Scan(absl::string_view first,
                     absl::FunctionRef<bool(absl::string_view key, absl::string_view value)> visit);
+  absl::Status ScanBackward(absl::string_view last,
+                            absl::FunctionRef<bool(absl::string_view key, absl::string_view value)> visit);
   // The same in any column family. One that doesn't exist is empty.
   absl::StatusOr<std::optional<std::string>> GetIn(absl::string_view family, absl::string_view key);
   absl::Status ScanIn(absl::string_view family, absl::string_view first,
                       absl::FunctionRef<bool(absl::string_view key, absl::string_view value)> visit);
+  absl::Status ScanBackwardIn(absl::string_view family, absl::string_view last,
+                              absl::FunctionRef<bool(absl::string_view key, absl::string_view value)> visit);
+  // The present state, for reads on any thread while Apply goes on. Call it in a read or a query: in ApplyRecord it
+  // fails. It also does, with kOverloaded, while 1,024 views are open.
+  absl::StatusOr<RocksDbView> View();
   // For reads with RocksDB's own API, but not in ApplyRecord, because it lacks the uncommitted changes. Install
   // replaces it, so keep neither the pointer nor an iterator. Don't write or flush through it.
   [[nodiscard]] rocksdb::DB* db() const;
@@ -66,6 +76,7 @@ class RocksDbStateMachine : public DiskStateMachine {
   void Checkpoint(const std::string& directory, Done done) override;
   absl::Status Install(const std::string& directory) override;
   absl::Status ProbeDatabaseFiles() override;
+  void RevokeDatabaseViews(const absl::Status& cause) override;
   // A checksum of all keys and values in all column families. It reads the whole database.
   absl::StatusOr<std::string> DigestForComparison() override;
 
@@ -76,9 +87,17 @@ class RocksDbStateMachine : public DiskStateMachine {
   // Only for ApplyRecord and LoadSnapshot. In a read, a query or a digest, they fail.
   absl::Status Put(absl::string_view key, absl::string_view value);
   absl::Status Delete(absl::string_view key);
+  // Deletes the keys from `first` up to, but without, `end`, in the family's order. It writes one range tombstone,
+  // however many they are. Reads slow down with the number of those, so use Delete for a few keys.
+  absl::Status DeleteRange(absl::string_view first, absl::string_view end);
   // The same in any column family. Its first key creates it.
   absl::Status PutIn(absl::string_view family, absl::string_view key, absl::string_view value);
   absl::Status DeleteIn(absl::string_view family, absl::string_view key);
+  absl::Status DeleteRangeIn(absl::string_view family, absl::string_view first, absl::string_view end);
+
+  // Return this from CaptureDigestForComparison, and a comparison doesn't hold up Apply. It gives the bytes of this
+  // class's DigestForComparison.
+  absl::StatusOr<DeferredAnswer> DigestFromView();
 
  private:
   struct State;

@@ -5,7 +5,7 @@ set(sqlite_parts clock.cc connection.cc copies.cc digest.cc files.cc first_schem
 list(APPEND sqlite_parts errors.cc file_failures.cc step_limit.cc)
 list(APPEND sqlite_parts read_connection.cc views.cc)
 list(TRANSFORM sqlite_parts PREPEND sqlite/)
-set(rocksdb_parts rocksdb_folder.cc)
+set(rocksdb_parts rocksdb_changes.cc rocksdb_folder.cc rocksdb_reads.cc rocksdb_views.cc)
 foreach(database sqlite rocksdb)
   string(TOUPPER ${database} name)
   set(library PkgConfig::LIB${name})

@@ -28,11 +28,13 @@ struct Settings {
   std::map<std::string, rocksdb::ColumnFamilyOptions, std::less<>> families;
 };
 
+using Families = std::map<std::string, rocksdb::ColumnFamilyHandle*, std::less<>>;
+
 struct OpenFolder {
   ~OpenFolder();
 
   std::unique_ptr<rocksdb::DB> db;
-  std::map<std::string, rocksdb::ColumnFamilyHandle*, std::less<>> families;  // all that exist
+  Families families;  // all that exist
 };
 
 using HasGap = absl::FunctionRef<bool(const OpenFolder&)>;

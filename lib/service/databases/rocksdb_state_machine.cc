@@ -2,29 +2,31 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/utilities/checkpoint.h>
-#include <rocksdb/utilities/write_batch_with_index.h>
 
 #include <atomic>
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "base/crc64.h"
-#include "base/little_endian.h"
 #include "base/mutex.h"
 #include "quorate/system.h"
 #include "quorum/apply/local_call.h"
+#include "service/databases/rocksdb_changes.h"
 #include "service/databases/rocksdb_folder.h"
+#include "service/databases/rocksdb_views.h"
 
 namespace quorate {
 namespace {
 
 using rocks::FromRocks;
-using RocksVisit = absl::FunctionRef<bool(absl::string_view, absl::string_view)>;
+using rocks::SliceOf;
+using rocks::ViewOfSlice;
 
-constexpr char kRocksDefault[] = "default";
+// A snapshot costs little by itself, but keeps compactions from dropping what it shows.
+constexpr size_t kRocksViewsMax = 1024;
 
 // RocksDB replays a write-ahead log even if the one before it is missing, or has lost its end. The note then stands for
 // records that the data lack. So the commits form a chain beside the note: each adds a key with its number, and deletes
@@ -34,9 +36,6 @@ constexpr char kRocksChainLink[] = "commit ";
 
 absl::Status RefuseLocalWrite() { return absl::InternalError("RocksDB: only ApplyRecord and LoadSnapshot may write"); }
 absl::Status RocksIsNotOpen() { return absl::InternalError("RocksDB: the database isn't open"); }
-
-rocksdb::Slice SliceOf(absl::string_view bytes) { return {bytes.empty() ? "" : bytes.data(), bytes.size()}; }
-absl::string_view ViewOfSlice(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
 
 struct RocksChain {
   std::string note;
@@ -68,7 +67,7 @@ bool HasGapInRocksChain(const rocks::OpenFolder& folder) {
 
 rocks::Settings SafeRocksSettings(const rocksdb::Options& given,
                                   const std::vector<rocksdb::ColumnFamilyDescriptor>& families) {
-  rocks::Settings settings{rocksdb::DBOptions(given), {{kRocksDefault, rocksdb::ColumnFamilyOptions(given)}}};
+  rocks::Settings settings{rocksdb::DBOptions(given), {{rocks::kDefaultFamily, rocksdb::ColumnFamilyOptions(given)}}};
   for (const rocksdb::ColumnFamilyDescriptor& family : families) settings.families[family.name] = family.options;
   // The application's compaction filter or TTL must not apply to the note.
   rocksdb::ColumnFamilyOptions& for_note = settings.families[rocks::kNote] = rocksdb::ColumnFamilyOptions();
@@ -96,21 +95,18 @@ rocks::Settings SafeRocksSettings(const rocksdb::Options& given,
   return settings;
 }
 
-uint64_t ExtendRocksDigest(uint64_t digest, absl::string_view bytes) {
-  std::string size;
-  AppendLittleEndian(static_cast<uint64_t>(bytes.size()), &size);
-  return ExtendCrc64(ExtendCrc64(digest, size), bytes);
-}
-
 }  // namespace
 
 struct RocksDbStateMachine::State {
   explicit State(rocks::Settings given)
-      : settings(std::move(given)), batch(settings.families.at(kRocksDefault).comparator, 0, /*overwrite_key=*/true) {}
+      : settings(std::move(given)), changes(settings.families.at(rocks::kDefaultFamily).comparator) {}
 
   void Replace(std::unique_ptr<rocks::OpenFolder> opened) {
+    // A view's call runs only RocksDB's code, for one key.
+    views->RevokeAll(databases::ViewWasClosed());
+    views->AwaitNone(absl::InfiniteDuration());
     const MutexLock lock(mutex);
-    batch.Clear();
+    changes.Clear();
     folder = std::move(opened);
     is_damaged = std::make_shared<std::atomic<bool>>(false);
   }
@@ -124,9 +120,7 @@ struct RocksDbStateMachine::State {
   // Null for a family that doesn't exist.
   [[nodiscard]] absl::StatusOr<rocksdb::ColumnFamilyHandle*> Find(absl::string_view name) const {
     if (folder == nullptr) return RocksIsNotOpen();
-    if (name == rocks::kNote) return absl::InvalidArgumentError("RocksDB: the family quorate_note is the library's");
-    const auto found = folder->families.find(name);
-    return found == folder->families.end() ? nullptr : found->second;
+    return rocks::FindFamily(folder->families, name);
   }
 
   // Release 0.5 opens no database with a further family, so none exists before the log has put a key into it.
@@ -141,16 +135,14 @@ struct RocksDbStateMachine::State {
     return family;
   }
 
-  absl::Status Scan(rocksdb::ColumnFamilyHandle* family, absl::string_view first, bool caches, RocksVisit visit) {
-    rocksdb::ReadOptions in_order;
-    in_order.total_order_seek = true;
-    in_order.fill_cache = caches;
-    const std::unique_ptr<rocksdb::Iterator> at(
-        batch.NewIteratorWithBase(family, folder->db->NewIterator(in_order, family)));
-    first.empty() ? at->SeekToFirst() : at->Seek(SliceOf(first));
-    while (at->Valid() && visit(ViewOfSlice(at->key()), ViewOfSlice(at->value()))) at->Next();
-    return NoteFault(at->status());
+  absl::Status Scan(absl::string_view name, const rocks::Walk& walk, rocks::Visit visit) {
+    const absl::StatusOr<rocksdb::ColumnFamilyHandle*> family = Find(name);
+    if (!family.ok() || *family == nullptr) return family.status();
+    return NoteFault(changes.Scan(*folder->db, *family, walk, visit));
   }
+
+  // Whether no record runs, and a snapshot has all that a read sees.
+  [[nodiscard]] bool IsCommitted() { return !is_applying && changes.empty(); }
 
   absl::Status ReadNoteAndChain() {
     RocksChain chain;
@@ -166,7 +158,9 @@ struct RocksDbStateMachine::State {
   const rocks::Settings settings;
   Mutex mutex;  // keeps `folder` alive for MemoryBytes
   std::unique_ptr<rocks::OpenFolder> folder;
-  rocksdb::WriteBatchWithIndex batch;
+  const std::shared_ptr<databases::OpenViews> views = std::make_shared<databases::OpenViews>();
+  rocks::Changes changes;
+  bool is_applying = false;
   std::string note;      // of the last commit
   uint64_t commits = 0;  // the last number in the chain
   absl::Status fault;    // an error of this machine during the present record
@@ -197,71 +191,75 @@ rocksdb::ColumnFamilyHandle* RocksDbStateMachine::column_family(absl::string_vie
 // ---- Reading and writing ----
 
 absl::StatusOr<std::optional<std::string>> RocksDbStateMachine::Get(absl::string_view key) {
-  return GetIn(kRocksDefault, key);
+  return GetIn(rocks::kDefaultFamily, key);
 }
 
-absl::Status RocksDbStateMachine::Scan(absl::string_view first, RocksVisit visit) {
-  return ScanIn(kRocksDefault, first, visit);
+absl::Status RocksDbStateMachine::Scan(absl::string_view first, rocks::Visit visit) {
+  return ScanIn(rocks::kDefaultFamily, first, visit);
+}
+
+absl::Status RocksDbStateMachine::ScanBackward(absl::string_view last, rocks::Visit visit) {
+  return ScanBackwardIn(rocks::kDefaultFamily, last, visit);
 }
 
 absl::Status RocksDbStateMachine::Put(absl::string_view key, absl::string_view value) {
-  return PutIn(kRocksDefault, key, value);
+  return PutIn(rocks::kDefaultFamily, key, value);
 }
 
-absl::Status RocksDbStateMachine::Delete(absl::string_view key) { return DeleteIn(kRocksDefault, key); }
+absl::Status RocksDbStateMachine::Delete(absl::string_view key) { return DeleteIn(rocks::kDefaultFamily, key); }
+
+absl::Status RocksDbStateMachine::DeleteRange(absl::string_view first, absl::string_view end) {
+  return DeleteRangeIn(rocks::kDefaultFamily, first, end);
+}
 
 absl::StatusOr<std::optional<std::string>> RocksDbStateMachine::GetIn(absl::string_view family, absl::string_view key) {
   const absl::StatusOr<rocksdb::ColumnFamilyHandle*> handle = state_->Find(family);
   if (!handle.ok()) return handle.status();
   if (*handle == nullptr) return std::optional<std::string>();
   std::string value;
-  const rocksdb::Status read =
-      state_->batch.GetFromBatchAndDB(db(), rocksdb::ReadOptions(), *handle, SliceOf(key), &value);
+  const rocksdb::Status read = state_->changes.Get(*db(), *handle, key, &value);
   if (read.IsNotFound()) return std::optional<std::string>();
   if (!read.ok()) return state_->NoteFault(read);
   return std::make_optional(std::move(value));
 }
 
-absl::Status RocksDbStateMachine::ScanIn(absl::string_view family, absl::string_view first, RocksVisit visit) {
-  const absl::StatusOr<rocksdb::ColumnFamilyHandle*> handle = state_->Find(family);
-  if (!handle.ok() || *handle == nullptr) return handle.status();
-  return state_->Scan(*handle, first, /*caches=*/true, visit);
+absl::Status RocksDbStateMachine::ScanIn(absl::string_view family, absl::string_view first, rocks::Visit visit) {
+  return state_->Scan(family, {.from = first}, visit);
+}
+
+absl::Status RocksDbStateMachine::ScanBackwardIn(absl::string_view family, absl::string_view last, rocks::Visit visit) {
+  return state_->Scan(family, {.from = last, .is_backward = true}, visit);
 }
 
 absl::Status RocksDbStateMachine::PutIn(absl::string_view family, absl::string_view key, absl::string_view value) {
   if (quorum::LocalCall::RunsFor(this)) return RefuseLocalWrite();
   const absl::StatusOr<rocksdb::ColumnFamilyHandle*> handle = state_->FindOrCreate(family);
   if (!handle.ok()) return handle.status();
-  return FromRocks(state_->batch.Put(*handle, SliceOf(key), SliceOf(value)));
+  return FromRocks(state_->changes.Put(*handle, key, value));
 }
 
 absl::Status RocksDbStateMachine::DeleteIn(absl::string_view family, absl::string_view key) {
   if (quorum::LocalCall::RunsFor(this)) return RefuseLocalWrite();
   const absl::StatusOr<rocksdb::ColumnFamilyHandle*> handle = state_->Find(family);
   if (!handle.ok() || *handle == nullptr) return handle.status();
-  return FromRocks(state_->batch.Delete(*handle, SliceOf(key)));
+  return FromRocks(state_->changes.Delete(*handle, key));
 }
 
-// Members of different releases compare this value, so it is part of the format. An empty family adds nothing, because
-// a crash or a refusal can leave one behind.
+absl::Status RocksDbStateMachine::DeleteRangeIn(absl::string_view family, absl::string_view first,
+                                                absl::string_view end) {
+  if (quorum::LocalCall::RunsFor(this)) return RefuseLocalWrite();
+  const absl::StatusOr<rocksdb::ColumnFamilyHandle*> handle = state_->Find(family);
+  if (!handle.ok() || *handle == nullptr) return handle.status();
+  return state_->NoteFault(state_->changes.DeleteRange(*db(), *handle, first, end));
+}
+
 absl::StatusOr<std::string> RocksDbStateMachine::DigestForComparison() {
   if (db() == nullptr) return RocksIsNotOpen();
-  uint64_t digest = 0;
-  for (const auto& family : state_->folder->families) {
-    if (family.first == rocks::kNote) continue;
-    const rocksdb::Options options = db()->GetOptions(family.second);
-    if (options.compaction_filter != nullptr || options.compaction_filter_factory != nullptr ||
-        options.compaction_style == rocksdb::kCompactionStyleFIFO) {
-      return absl::UnimplementedError(absl::StrCat("RocksDB: compactions change the data of the family ", family.first,
-                                                   " at another time on each member, so override DigestForComparison"));
-    }
-    const auto add = [&](absl::string_view key, absl::string_view value) {
-      digest = ExtendRocksDigest(ExtendRocksDigest(ExtendRocksDigest(digest, family.first), key), value);
-      return true;
-    };
-    if (absl::Status read = state_->Scan(family.second, "", /*caches=*/false, add); !read.ok()) return read;
-  }
-  return absl::StrCat(absl::Hex(digest, absl::kZeroPad16));
+  if (absl::Status has_digest = rocks::CheckHasDigest(*state_->folder); !has_digest.ok()) return has_digest;
+  return rocks::DigestFamilies(state_->folder->families,
+                               [this](absl::string_view family, const rocks::Walk& walk, rocks::Visit add) {
+                                 return state_->Scan(family, walk, add);
+                               });
 }
 
 uint64_t RocksDbStateMachine::MemoryBytes() const {
@@ -275,6 +273,30 @@ uint64_t RocksDbStateMachine::MemoryBytes() const {
   db()->GetIntProperty("rocksdb.block-cache-usage", &cache);
   return memtables + readers + cache;
 }
+
+// ---- Views ----
+
+absl::StatusOr<RocksDbView> RocksDbStateMachine::View() {
+  if (db() == nullptr) return RocksIsNotOpen();
+  if (!state_->IsCommitted()) return databases::ViewNeedsCommit();
+  if (state_->views->size() >= kRocksViewsMax) return databases::TooManyViews(absl::StrCat(kRocksViewsMax));
+  auto reader = rocks::SnapshotReader::Take(state_->views, *state_->folder, state_->is_damaged);
+  if (!reader.ok()) return reader.status();
+  RocksDbView view;
+  view.reader_ = *std::move(reader);
+  return view;
+}
+
+absl::StatusOr<DeferredAnswer> RocksDbStateMachine::DigestFromView() {
+  if (db() == nullptr || !state_->IsCommitted() || !rocks::CheckHasDigest(*state_->folder).ok())
+    return DeferredAnswer();
+  const absl::StatusOr<RocksDbView> view = View();
+  if (absl::IsUnimplemented(view.status())) return DeferredAnswer();
+  if (!view.ok()) return view.status();
+  return DeferredAnswer([reader = view->reader_]() mutable { return std::exchange(reader, nullptr)->Digest(); });
+}
+
+void RocksDbStateMachine::RevokeDatabaseViews(const absl::Status& cause) { state_->views->RevokeAll(cause); }
 
 // ---- The node's calls ----
 
@@ -291,24 +313,23 @@ absl::StatusOr<OpenedDatabase> RocksDbStateMachine::Open() {
     return false;
   };
   for (const auto& [name, family] : state_->folder->families) {
-    if (status.ok() && name != rocks::kNote) status = state_->Scan(family, "", /*caches=*/false, note_data);
+    if (status.ok() && name != rocks::kNote) status = state_->Scan(name, {.fills_cache = false}, note_data);
   }
   if (!status.ok()) return status;
   return found;
 }
 
 absl::Status RocksDbStateMachine::Apply(absl::Span<const CommittedRecord> records) {
+  state_->is_applying = true;
+  const absl::Cleanup leave = [this] { state_->is_applying = false; };
   for (const CommittedRecord& record : records) {
     state_->fault = absl::OkStatus();
-    state_->batch.SetSavePoint();
-    const uint32_t writes = state_->batch.GetWriteBatch()->Count();
+    state_->changes.BeginRecord();
     absl::Status status = ApplyRecord(record);
     // The other members haven't met this error, so whatever the record has made of it differs from their state.
     status.Update(state_->fault);
     const bool is_refused = record.refusal != nullptr && !record.refusal->ok();
-    // A rollback rebuilds the whole batch's index, and most refusals come before any write.
-    const bool undoes = is_refused && state_->batch.GetWriteBatch()->Count() != writes;
-    status.Update(FromRocks(undoes ? state_->batch.RollbackToSavePoint() : state_->batch.PopSavePoint()));
+    status.Update(FromRocks(state_->changes.EndRecord(/*undoes=*/is_refused)));
     if (!status.ok()) return status;
   }
   return absl::OkStatus();
@@ -317,14 +338,16 @@ absl::Status RocksDbStateMachine::Apply(absl::Span<const CommittedRecord> record
 absl::Status RocksDbStateMachine::Commit(absl::string_view note) {
   if (db() == nullptr) return RocksIsNotOpen();
   rocksdb::ColumnFamilyHandle* const family = state_->folder->families.at(rocks::kNote);
-  rocksdb::WriteBatch& batch = *state_->batch.GetWriteBatch();
-  rocksdb::Status status = state_->commits == 0
-                               ? batch.Put(family, kRocksChainStart, "")
-                               : batch.SingleDelete(family, absl::StrCat(kRocksChainLink, state_->commits));
-  if (status.ok()) status = batch.Put(family, absl::StrCat(kRocksChainLink, state_->commits + 1), "");
-  if (status.ok()) status = batch.Put(family, rocks::kNote, SliceOf(note));
-  if (status.ok()) status = db()->Write(rocksdb::WriteOptions(), &batch);
-  state_->batch.Clear();
+  rocksdb::WriteBatch* batch = nullptr;
+  rocksdb::Status status = state_->changes.Finish(&batch);
+  if (status.ok()) {
+    status = state_->commits == 0 ? batch->Put(family, kRocksChainStart, "")
+                                  : batch->SingleDelete(family, absl::StrCat(kRocksChainLink, state_->commits));
+  }
+  if (status.ok()) status = batch->Put(family, absl::StrCat(kRocksChainLink, state_->commits + 1), "");
+  if (status.ok()) status = batch->Put(family, rocks::kNote, SliceOf(note));
+  if (status.ok()) status = db()->Write(rocksdb::WriteOptions(), batch);
+  state_->changes.Clear();
   if (!status.ok()) return state_->NoteFault(status);
   ++state_->commits;
   state_->note.assign(note.begin(), note.end());
@@ -367,6 +390,7 @@ void RocksDbStateMachine::Checkpoint(const std::string& directory, Done done) {
 }
 
 absl::Status RocksDbStateMachine::Install(const std::string& directory) {
+  RevokeDatabaseViews(databases::ViewWasReplaced());
   return rocks::InstallFolder(directory, directory_);
 }
 

@@ -8,7 +8,7 @@ if(TARGET quorate_multiraft)
   list(APPEND sqlite_parts sqlite_host_test.cc)
   set(sqlite_needs quorate::multiraft)
 endif()
-set(rocksdb_parts rocksdb_faults_test.cc)
+set(rocksdb_parts rocksdb_faults_test.cc rocksdb_ranges_test.cc rocksdb_views_test.cc)
 foreach(database sqlite rocksdb)
   if(TARGET quorate_${database})
     quorate_test(${database} PROGRAM databases SOURCES ${database}_test.cc ${${database}_parts}
