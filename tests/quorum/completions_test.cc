@@ -1,10 +1,11 @@
+#include "quorum/apply/completions.h"
+
 #include <memory>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "quorate/testing/manual_executor.h"
-#include "quorum/host_node.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {
