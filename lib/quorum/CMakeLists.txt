@@ -13,7 +13,7 @@ quorate_room(quorum
           membership/voter_plan.cc membership/wanted_voters.cc calls/write_session.cc calls/writes.cc calls/refusals.cc
           versions/state_versions.cc versions/voter_programs.cc snapshots/checkpoint_offer.cc
           snapshots/checkpoint_stream.cc state_on_disk/database.cc state_on_disk/database_note.cc
-          apply/completions.cc apply/inline_executor.cc state_on_disk/note_budget.cc
+          apply/completions.cc calls/record_timer.cc apply/inline_executor.cc state_on_disk/note_budget.cc
   COLD_SOURCES recovery/quorum_recovery.cc recovery/new_quorum.cc recovery/backup_files.cc recovery/backup_taker.cc
           recovery/prepared_restore.cc repair/covered_damage.cc disk/directory_role.cc membership/own_endpoints.cc
           membership/roll_call.cc

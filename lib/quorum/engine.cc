@@ -764,6 +764,7 @@ void Engine::FinishShutdown(const absl::Status& result) {
   snapshot_schedule_.FailAll(refusal);
   context_.turns.EndAll();
   snapshot_driver_.EndShortening();
+  if (leadership_.is_self) context_.sink->LeadershipChanged(leadership_ = {.epoch = leadership_.epoch});
   if (context_.snapshots != nullptr) {
     context_.snapshots->CancelWrite();
     context_.snapshots->StopReading();

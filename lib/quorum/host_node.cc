@@ -92,6 +92,8 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
   engine_ = std::make_unique<Engine>(std::move(options), std::move(dependencies), static_cast<CommitSink*>(this));
   engine_->level_gate().Enable();
   engine_->any_member().Enable();
+  engine_->any_member().record_timer().AskBy(
+      [this] { apply_->Post([this] { AskForScheduledRecord(/*is_awaited=*/true); }); });
   if (scales) engine_->ScaleSnapshotsWithState();
   if (inline_ != nullptr) engine_->ApplyInline();
   if (tenancy != nullptr) engine_->MoveInto(tenancy);
@@ -456,7 +458,12 @@ absl::Status HostNode::Load(SnapshotToLoad snapshot) {
 
 void HostNode::LeadershipChanged(const Leadership& leadership) {
   watchers_.Set(leadership);
-  PostInOrder([this] { ReportLeadership(); });
+  if (leadership_listener_) leadership_listener_(leadership);
+  engine_->any_member().record_timer().SetLeadership(leadership);
+  PostInOrder([this] {
+    ReportLeadership();
+    AskForScheduledRecord();
+  });
 }
 
 void HostNode::MembersChanged(const Members& members) {
@@ -515,6 +522,7 @@ void HostNode::ApplyNextGroup() {
   const bool has_next = !groups_.empty();
   lock.unlock();
   ReportApplied(group);
+  AskForScheduledRecord();
   // M-71: their own turn may be queued behind the next group, or behind all the other state machines of a host.
   if (has_next || inline_ == nullptr) completions_.RunPosted();
 }
@@ -540,6 +548,7 @@ void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
   if (soundness_.has_directory()) applier_.MarkSnapshots(false);
   restore_.Discard();
   engine_->RunOnStrand([this, position = snapshot.position] { engine_->Loaded(position); });
+  AskForScheduledRecord();
 }
 
 void HostNode::ReachedMark(uint64_t token, Offset end) {
@@ -572,6 +581,7 @@ void HostNode::Progressed() {
 // M-71: a slow state machine may need minutes for one group of chunks, and the callers can't wait for that.
 void HostNode::BetweenCalls(Offset end, bool is_inside_batch) {
   engine_->RunOnStrand([this, end] { engine_->Reached(end); });
+  if (!is_inside_batch) AskForScheduledRecord();
   is_inside_batch ? completions_.RunLate() : completions_.RunPosted();
 }
 
@@ -596,6 +606,22 @@ void HostNode::ReportLeadership() {
   }
   // A watcher may have seen a value that the state machine missed, so it can be behind even if nothing was reported.
   CallWatchers();
+}
+
+// It only reads, so an error or an exception costs the timers, and not the node.
+void HostNode::AskForScheduledRecord(bool is_awaited) {
+  RecordTimer& timer = engine_->any_member().record_timer();
+  const Epoch epoch = timer.asks_in();
+  if (epoch == Epoch() || !WhyNotApplied().ok()) return;
+  NextRecord next = std::nullopt;
+  const auto ask = [&] {
+    const LocalCall local(state_machine_);
+    if (!abandoned_) next = state_machine_->NextScheduledRecord();
+    return next.status();
+  };
+  const auto name = [] { return std::string("the state machine's NextScheduledRecord"); };
+  if (absl::Status asked = host_.Run(name, ask, Reason::kRefused); !asked.ok()) next = std::move(asked);
+  timer.Report(epoch, std::move(next), is_awaited);
 }
 
 // All of Deliver counts as the host's code, because Deliver destroys a watcher that has removed itself.

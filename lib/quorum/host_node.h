@@ -32,6 +32,7 @@
 #include "quorum/apply/applier.h"
 #include "quorum/apply/completions.h"
 #include "quorum/apply/inline_executor.h"
+#include "quorum/calls/known_leader.h"
 #include "quorum/calls/session_table.h"
 #include "quorum/engine.h"
 #include "quorum/recovery/backup_taker.h"
@@ -73,6 +74,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override;
   uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) override;
   [[nodiscard]] Leadership leadership() const { return watchers_.Get(); }
+  void HeedLeadership(LeadershipListener listener) { leadership_listener_ = std::move(listener); }  // before Start
   void Unwatch(uint64_t id) override;
   QuorumDescription Describe() const override { return engine_->Describe(); }
   Metrics CollectMetrics() const override {
@@ -142,6 +144,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void Drain(absl::Duration patience);
   void SayWhatIsAwaited();
   void ReportLeadership();
+  void AskForScheduledRecord(bool is_awaited = false);
   void CallWatchers();
   template <typename Value>
   absl::AnyInvocable<void(const Value&)> Watching(absl::string_view failed,
@@ -159,6 +162,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   StateMachine* const state_machine_;
   const std::function<absl::StatusOr<std::string>()> digest_;
   LeadershipWatchers watchers_;
+  LeadershipListener leadership_listener_;
   Leadership reported_;  // apply thread: what the state machine was told last
   std::shared_ptr<LogSink> log_sink_;
   Clock* const clock_;

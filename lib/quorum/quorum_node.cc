@@ -257,6 +257,7 @@ class Handle final : public Recognizable<Handle, QuorumNode> {
     return node_->WatchMembers(std::move(watcher));
   }
   [[nodiscard]] Leadership leadership() const { return node_->leadership(); }
+  void HeedLeadership(LeadershipListener listener) const { node_->HeedLeadership(std::move(listener)); }
   void Unwatch(uint64_t id) override { node_->Unwatch(id); }
   [[nodiscard]] QuorumDescription Describe() const override { return node_->Describe(); }
   [[nodiscard]] Metrics CollectMetrics() const override { return node_->CollectMetrics(); }
@@ -308,6 +309,10 @@ std::optional<LeaderHint> LeaderKnownTo(const QuorumNode& node) {
   return LeaderHint{newest.leader, newest.epoch, newest.endpoint};
 }
 
+void HeedLeadership(QuorumNode& node, LeadershipListener listener) {
+  if (const Handle* const own = Handle::Recognize(&node)) own->HeedLeadership(std::move(listener));
+}
+
 RollResult CallRoll(const QuorumNode& node) {
   if (const Handle* const own = Handle::Recognize(&node)) return own->CallRoll();
   return [] { return std::vector<HealthProblem>(); };
@@ -349,12 +354,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> quorum::CreateNode(QuorumOptions opt
 }
 
 void QuorumNode::OpenSession(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<SessionId>) &&> done) {
-  Propose({.timeout = timeout, .id = ProposalId()},
-          [done = std::move(done)](const absl::StatusOr<Proposed>& opened) mutable {
-            if (!done) return;
-            if (!opened.ok()) return std::move(done)(opened.status());
-            std::move(done)(SessionId{opened->epoch, opened->base_offset});
-          });
+  Propose({.timeout = timeout, .id = ProposalId()}, quorum::WithSessionId(std::move(done)));
 }
 
 void QuorumNode::Write(Proposal /*proposal*/, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) {

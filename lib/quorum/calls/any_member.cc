@@ -45,8 +45,7 @@ void AnyMember::ReadBarrier(absl::Duration timeout, ReadDone done) {
 void AnyMember::Write(Proposal proposal, ProposalDone done) {
   if (early_.MustWait()) {
     size_t bytes = 0;
-    if (absl::Status fits = CheckProposal(proposal.records, &bytes); !fits.ok())
-      return std::move(done)(std::move(fits));
+    if (absl::Status fits = CheckWrite(proposal, &bytes); !fits.ok()) return std::move(done)(std::move(fits));
     const absl::Duration timeout = proposal.timeout;
     return AfterRepair(timeout, bytes, std::move(done),
                        [this, held = std::move(proposal)](absl::Duration left, ProposalDone end) mutable {
@@ -89,11 +88,12 @@ void AnyMember::CompareReplicas(absl::Duration timeout, ComparisonDone done) {
   comparisons_.Begin(timeout, std::move(done));
 }
 
-void AnyMember::Serve(CallKind kind, absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply) {
-  if (kind == CallKind::kSetVoters) return wanted_voters_.Serve(request, timeout, std::move(reply));
-  std::optional<Proposal> proposal = kind == CallKind::kPropose ? DecodeProposeCall(request) : std::nullopt;
+void AnyMember::Serve(const ServedCall& call, LeaderDesk::Reply reply) {
+  if (call.kind == CallKind::kSetVoters) return wanted_voters_.Serve(call.request, call.timeout, std::move(reply));
+  std::optional<Proposal> proposal = call.kind == CallKind::kPropose ? DecodeProposeCall(call.request) : std::nullopt;
   if (!proposal.has_value()) return std::move(reply)(MalformedCall());
-  proposal->timeout = timeout;
+  proposal->timeout = call.timeout;
+  proposal->expected_epoch = call.only_in;
   // The core notes a new host version in its next turn, and holds the proposal until then.
   if (proposal->host_version > context_.core->agreed_host_version()) context_.strand.Run([] {});
   calls_.Propose(
@@ -133,6 +133,7 @@ void AnyMember::OnConnected(NodeId peer) {
 
 void AnyMember::AfterEvents() {
   if (is_enabled_) programs_->AfterEvents();
+  record_timer_.AfterEvents();
   if (has_writes() || !caller_.empty() || desk_.has_results()) Step();
 }
 

@@ -1,7 +1,7 @@
 // File: quorum/calls/any_member.h
 //
-// Connects the calls that work on any member to the engine: writes, SetVoters and comparisons
-// (docs/internals/any-member.md). A Node's quorum has only the roll call.
+// Connects the calls that work on any member to the engine: writes, SetVoters, comparisons and scheduled
+// records (docs/internals/any-member.md). A Node's quorum has only the roll call.
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_CALLS_ANY_MEMBER_H_
@@ -13,6 +13,7 @@
 
 #include "quorum/apply/commit_feed.h"
 #include "quorum/calls/early_calls.h"
+#include "quorum/calls/record_timer.h"
 #include "quorum/calls/voter_clocks.h"
 #include "quorum/calls/writes.h"
 #include "quorum/comparison/comparisons.h"
@@ -46,19 +47,22 @@ class AnyMember final : private PeerLinks::SideHandler {
   // An orderly stop completes only the writes that are under way.
   void SendWaitingWrites();
   void OnTime(Instant now);
+  RecordTimer& record_timer() { return record_timer_; }
   RollCall& roll_call() { return roll_call_; }
   LagNotes& lag_notes() { return lag_notes_; }
   void SetHistory(HistoryId history) { link_.SetHistory(history); }
   void FailAll(const absl::Status& why);
   [[nodiscard]] bool has_writes() const { return !writes_.empty(); }
   [[nodiscard]] size_t write_bytes() const { return writes_.bytes(); }
-  [[nodiscard]] Instant NextDeadline() const { return std::min(caller_.NextDeadline(), writes_.NextDeadline()); }
+  [[nodiscard]] Instant NextDeadline() const {
+    return std::min({caller_.NextDeadline(), writes_.NextDeadline(), record_timer_.NextDeadline()});
+  }
 
  private:
   void OnSideMessage(const Message& message) override;
   void OnConnected(NodeId peer) override;
   [[nodiscard]] absl::Status Refusal(absl::Duration timeout) const;
-  void Serve(CallKind kind, absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply);
+  void Serve(const ServedCall& call, LeaderDesk::Reply reply);
   void Step();
   // Calls `again` with the rest of the timeout and `done`, or else `done` with an error.
   template <typename Done, typename Again>
@@ -74,6 +78,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   SideLink link_;
   RollCall roll_call_{context_, peers_, link_};
   VoterClocks clocks_{context_, link_, roll_call_.roll()};
+  RecordTimer record_timer_{context_, calls_, clocks_};
   LagNotes lag_notes_{context_, link_, roll_call_};
   WantedVoters wanted_voters_{context_, calls_, lag_notes_};
   LeaderDesk desk_;

@@ -20,6 +20,9 @@ namespace quorate::quorum {
 // much longer for an attempt that is under way.
 inline constexpr absl::Duration kVerdictGrace = absl::Milliseconds(20);
 
+// A check visits every write, and so spares each write a place in an index of deadlines.
+inline constexpr absl::Duration kDeadlineCheckPause = absl::Milliseconds(10);
+
 // Returns `error` with another outcome.
 inline absl::Status WithOutcome(const absl::Status& error, Outcome outcome, absl::string_view remark = "") {
   if (OutcomeOf(error) == outcome && remark.empty()) return error;  // an application's own error keeps its code

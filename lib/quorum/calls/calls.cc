@@ -191,7 +191,7 @@ absl::Status Calls::CheckSessionReaders(const ProposalId& id, bool is_active) co
     return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "the leader was just elected, and is applying its log");
   }
   // A Write waits for a member that hasn't connected yet.
-  const bool may_pass = id == kOpenGatheringSession && !peers_.IsConnected(least.node);
+  const bool may_pass = (id == kOpenGatheringSession || id == kOpenPlainSession) && !peers_.IsConnected(least.node);
   return MakeError(may_pass ? Reason::kLeaderNotReady : Reason::kUnsupportedVersion, Outcome::kNotApplied,
                    absl::StrCat("a quorum's first client session needs all members on quorate 0.3 or later, and node ",
                                 least.node.value(), " is older or hasn't connected yet: upgrade or start it"));

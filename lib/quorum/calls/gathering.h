@@ -21,6 +21,8 @@ inline constexpr int16_t kGatheringLevel = 4;
 
 // An earlier release ignores the numbers, and opens a plain session.
 inline constexpr ProposalId kOpenGatheringSession{.sequence = 0x676174686572, .settled_below = 0x676174686572};
+// Opens a plain session in every release. Like the opening above, it waits for members that haven't connected yet.
+inline constexpr ProposalId kOpenPlainSession{.sequence = 0x706c61696e, .settled_below = 0x706c61696e};
 
 // The highest bit of a gathering session's number. Offsets stay below it, and other random numbers have bit 62.
 inline constexpr int kGatheringBit = 61;

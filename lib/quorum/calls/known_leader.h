@@ -8,6 +8,7 @@
 
 #include <optional>
 
+#include "absl/functional/any_invocable.h"
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
 
@@ -15,6 +16,11 @@ namespace quorate::quorum {
 
 // Returns nullopt for an application's own subclass of QuorumNode.
 std::optional<LeaderHint> LeaderKnownTo(const QuorumNode& node);
+
+// It runs on the node's strand at each change, so it must be quick, and must not call the node.
+using LeadershipListener = absl::AnyInvocable<void(const Leadership&)>;
+// Call it before Start, for a node from QuorumNode::Create.
+void HeedLeadership(QuorumNode& node, LeadershipListener listener);
 
 }  // namespace quorate::quorum
 

@@ -35,6 +35,15 @@ bool MayPassForMember(CallKind kind, const absl::Status& error) {
 
 }  // namespace
 
+absl::Status CheckLeads(const EngineContext& context, Epoch epoch) {
+  const raft::Core& core = *context.core;
+  if (core.role() == ReplicaRole::kLeader && core.epoch() == epoch) return absl::OkStatus();
+  return MakeError(
+      Reason::kEpochMismatch, Outcome::kNotApplied,
+      absl::StrCat("the write is bound to epoch ", epoch.value(), ", which node ", context.options.self.id.value(),
+                   " doesn't lead; it is ", ToString(core.role()), " in epoch ", core.epoch().value()));
+}
+
 // ---- The leader's end ----
 
 bool LeaderDesk::Sender::IsNew(uint64_t message) {
@@ -70,7 +79,7 @@ void LeaderDesk::Receive(const SideMessage& message) {
     if (!in.ok()) return;
     // A slow leader would get slower if it worked on the repetitions too.
     if (const auto [running, is_new] = sender.running.try_emplace(attempt.call, attempt); is_new) {
-      Serve(message.from, attempt, kind, request, timeout);
+      Serve(message.from, attempt, {kind, request, timeout});
     } else {
       running->second.number = std::max(running->second.number, attempt.number);
       ++running->second.joined;
@@ -78,9 +87,8 @@ void LeaderDesk::Receive(const SideMessage& message) {
   }
 }
 
-void LeaderDesk::Serve(const SidePeer& from, CallAttempt attempt, CallKind kind, absl::string_view request,
-                       absl::Duration timeout) {
-  handler_(kind, request, timeout, [this, from, attempt](SideResult result) {
+void LeaderDesk::Serve(const SidePeer& from, CallAttempt attempt, const ServedCall& call) {
+  handler_(call, [this, from, attempt](SideResult result) {
     const MutexLock lock(mutex_);
     finished_.push_back({from, attempt, std::move(result)});
     has_results_.store(true, std::memory_order_release);
@@ -120,9 +128,10 @@ void LeaderDesk::SendResults(OwnResult own) {
 
 // ---- The caller's end ----
 
-void LeaderCaller::Call(CallKind kind, std::string request, Instant deadline, Done done) {
+void LeaderCaller::Call(CallKind kind, std::string request, Instant deadline, Done done, std::optional<Epoch> only_in) {
   const uint64_t id = ++last_call_;
-  Pending call{kind, std::move(request), deadline, std::move(done), deadline - context_.Now()};
+  Pending call{kind, std::move(request), deadline, std::move(done), deadline - context_.Now(), only_in};
+  if (only_in.has_value()) ++bound_calls_;
   Requeue(id, calls_.emplace_hint(calls_.end(), id, std::move(call))->second);
 }
 
@@ -171,7 +180,8 @@ void LeaderCaller::Step() {
       // An overloaded leader's successor would fill its window with the calls that were refused for lack of time.
       const bool has_given_up =
           ReasonOf(call.last_refusal) == Reason::kOverloaded && !call.awaits_result && call.wake_at == call.deadline;
-      if (has_given_up) continue;
+      // A bound call has no other way to a result than the attempt that this node is finishing.
+      if (has_given_up || (call.only_in.has_value() && call.awaits_result)) continue;
       call.silences = 0;
       Requeue(id, call);
     }
@@ -189,6 +199,7 @@ void LeaderCaller::Step() {
     const absl::Status& last = call.last_refusal;
     Finish(id, last.ok() ? late : WithOutcome(late, Outcome::kNotApplied, absl::StrCat("; last: ", last.message())));
   }
+  if (bound_calls_ > 0) FailOutsideEpoch();
   if (unsent_.empty()) return;
   if (context_.stopping) return FailUnsent(local_.Refusal());
   if (leader != kNoNode) leader == context_.options.self.id ? ServeHere(now) : SendToLeader(now);
@@ -199,7 +210,7 @@ void LeaderCaller::ServeHere(Instant now) {
     Pending& call = calls_.at(id);
     call.awaits_result = true;
     WakeAt(id, call, Instant::Infinite());
-    desk_.Serve({}, {id, ++call.attempts}, call.kind, call.request, call.deadline - now);
+    desk_.Serve({}, {id, ++call.attempts}, {call.kind, call.request, call.deadline - now, call.only_in});
   }
 }
 
@@ -266,6 +277,7 @@ void LeaderCaller::Finish(uint64_t id, SideResult result) {
   LeaveWire(call);
   unsent_.erase(id);
   wakes_.erase({call.wake_at, id});
+  if (call.only_in.has_value()) --bound_calls_;
   const bool is_in_doubt = call.refusals < call.attempts;
   if (!result.ok() && is_in_doubt) result = WithOutcome(result.status(), Outcome::kUnknown);
   std::move(call.done)(std::move(result));
@@ -273,6 +285,17 @@ void LeaderCaller::Finish(uint64_t id, SideResult result) {
 
 void LeaderCaller::FailUnsent(const absl::Status& why) {
   while (!unsent_.empty()) Finish(*unsent_.begin(), why);
+}
+
+// M-114: this precedes every sending, so a bound call is never in a message.
+void LeaderCaller::FailOutsideEpoch() {
+  for (auto next = unsent_.begin(); next != unsent_.end();) {
+    const uint64_t id = *next;
+    const std::optional<Epoch> only_in = calls_.at(id).only_in;
+    if (absl::Status leads = only_in.has_value() ? CheckLeads(context_, *only_in) : absl::OkStatus(); !leads.ok())
+      Finish(id, std::move(leads));
+    next = unsent_.upper_bound(id);
+  }
 }
 
 void LeaderCaller::FailAll(const absl::Status& why) {

@@ -13,6 +13,7 @@
 #include <bitset>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -35,11 +36,21 @@ struct CallAttempt {
   uint32_t joined = 0;  // in a result: the other attempts that the leader got while it worked, and that share it
 };
 
+struct ServedCall {
+  CallKind kind = CallKind::kPropose;
+  absl::string_view request = {};
+  absl::Duration timeout = {};
+  std::optional<Epoch> only_in = {};  // no message has it, so only this node's own calls can
+};
+
+// The error of a call that is bound to `epoch`, or OK if this node leads that one.
+absl::Status CheckLeads(const EngineContext& context, Epoch epoch);
+
 class LeaderDesk {
  public:
   // A call of it must be followed by a turn of the strand, as each commit and each error is.
   using Reply = absl::AnyInvocable<void(SideResult) &&>;
-  using Handler = absl::AnyInvocable<void(CallKind, absl::string_view request, absl::Duration timeout, Reply)>;
+  using Handler = absl::AnyInvocable<void(const ServedCall&, Reply)>;
   using OwnResult = absl::FunctionRef<void(CallAttempt, SideResult)>;
 
   LeaderDesk(EngineContext& context, SideLink& link, Handler handler)
@@ -47,8 +58,7 @@ class LeaderDesk {
 
   void Receive(const SideMessage& message);
   // `from` is empty for this node's own call.
-  void Serve(const SidePeer& from, CallAttempt attempt, CallKind kind, absl::string_view request,
-             absl::Duration timeout);
+  void Serve(const SidePeer& from, CallAttempt attempt, const ServedCall& call);
   [[nodiscard]] bool has_results() const { return has_results_.load(std::memory_order_acquire); }
   // Sends each peer its results together, and passes the rest to `own`.
   void SendResults(OwnResult own);
@@ -87,7 +97,8 @@ class LeaderCaller {
       : context_(context), link_(link), local_(local), desk_(desk) {}
 
   // `done` runs later, and may call again. An error says kNotApplied only if that holds for every attempt.
-  void Call(CallKind kind, std::string request, Instant deadline, Done done);
+  // A call with `only_in` is served by this node in that epoch, or not at all (M-114).
+  void Call(CallKind kind, std::string request, Instant deadline, Done done, std::optional<Epoch> only_in = {});
   // Whether a proposal would only join a queue now. An event or NextDeadline ends that state.
   [[nodiscard]] bool WouldWait() const;
   void EndGathering() { next_message_at_ = Instant(); }
@@ -110,6 +121,7 @@ class LeaderCaller {
     Instant deadline;
     Done done;
     absl::Duration timeout;
+    std::optional<Epoch> only_in;
     Instant wake_at = {};
     uint32_t attempts = 0;
     uint32_t refusals = 0;  // the attempts that certainly had no effect
@@ -128,6 +140,7 @@ class LeaderCaller {
   void ServeHere(Instant now);
   void SendToLeader(Instant now);
   void FailUnsent(const absl::Status& why);
+  void FailOutsideEpoch();
   void Finish(uint64_t id, SideResult result);
 
   EngineContext& context_;
@@ -141,6 +154,7 @@ class LeaderCaller {
   uint64_t last_call_ = 0;
   uint64_t last_message_ = 0;
   size_t bytes_on_wire_ = 0;
+  size_t bound_calls_ = 0;  // those with `only_in`
   // The attempts under way went to this leader, in this epoch.
   NodeId leader_ = kNoNode;
   Epoch epoch_;

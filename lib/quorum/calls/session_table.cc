@@ -249,6 +249,15 @@ absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count, std::s
   return absl::OkStatus();
 }
 
+absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> WithSessionId(
+    absl::AnyInvocable<void(absl::StatusOr<SessionId>) &&> done) {
+  return [done = std::move(done)](const absl::StatusOr<Proposed>& opened) mutable {
+    if (!done) return;
+    if (!opened.ok()) return std::move(done)(opened.status());
+    std::move(done)(SessionId{opened->epoch, opened->base_offset});
+  };
+}
+
 // ---- Session records ------------------------------------------------------------------------------------------------
 
 using raft::SessionRecordType;

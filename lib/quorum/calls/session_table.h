@@ -83,6 +83,10 @@ class SessionTable {
   size_t result_bytes_ = 0;
 };
 
+// Adapts a callback, which may be null, to the result of a session's opening.
+absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> WithSessionId(
+    absl::AnyInvocable<void(absl::StatusOr<SessionId>) &&> done);
+
 // ---- Session records ------------------------------------------------------------------------------------------------
 //
 // Encodes the proposals of client sessions for the log (docs/internals/formats/records.md).

@@ -29,9 +29,6 @@ constexpr size_t kGatheredResultBytesMax = 1u << 20;
 constexpr size_t kFlightsOfBusyLeader = 2;
 constexpr absl::Duration kLeaderBusyFor = absl::Milliseconds(1);
 
-// A check visits every write, and so spares each write a place in an index of deadlines.
-constexpr absl::Duration kDeadlineCheckPause = absl::Milliseconds(10);
-
 bool IsLiveWrite(const SessionWrite& write) { return write.done != nullptr; }
 bool SharesProposals(const SessionWrite& write) { return !write.goes_alone && write.records.size() == 1; }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/calls/gathering.h"
 #include "quorum/calls/refusals.h"
 #include "quorum/calls/session_table.h"
 
@@ -52,7 +53,33 @@ std::string EncodeSessionProposal(const SessionProposal& proposal) {
   return out;
 }
 
+const absl::Status& CommittedTooLate() {
+  static const auto* const late =
+      new absl::Status(MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                                 "the write is committed, but its deadline passed before this member had applied it"));
+  return *late;
+}
+
+// The other ids mean something to the session table, or belong to a WriteSession.
+absl::Status CheckCallersId(const ProposalId& id) {
+  const auto bad = [](absl::string_view why) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why); };
+  if (id.session.offset <= Offset(0) || Gathers(id.session))
+    return bad(absl::StrCat("the write's session ", id.session.ToString(), " doesn't come from OpenSession"));
+  if (id.settled_below <= id.sequence && id.sequence - id.settled_below < limits::kSessionWindowMax)
+    return absl::OkStatus();
+  return bad(absl::StrCat("the write's sequence is ", id.sequence, " and its settled_below is ", id.settled_below,
+                          ": set that to the lowest sequence that the client still waits for, less than ",
+                          limits::kSessionWindowMax, " below this one"));
+}
+
 }  // namespace
+
+absl::Status CheckWrite(const Proposal& proposal, size_t* bytes) {
+  *bytes = 0;
+  if (proposal.id == ProposalId() && proposal.records.empty()) return absl::OkStatus();
+  if (absl::Status fits = CheckProposal(proposal.records, bytes); !fits.ok()) return fits;
+  return proposal.id.has_value() ? CheckCallersId(*proposal.id) : absl::OkStatus();
+}
 
 std::string EncodeProposeCall(const Proposal& proposal) {
   return EncodeSessionProposal({.id = *proposal.id,
@@ -82,11 +109,10 @@ SideResult EncodeProposeResult(const absl::StatusOr<Proposed>& proposed) {
 }
 
 absl::Status Writes::Admit(const Proposal& proposal, size_t* bytes) const {
-  if (proposal.id.has_value() || proposal.expected_epoch.has_value()) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "Write chooses the id and the epoch itself; to set one of them, call Propose");
+  if (absl::Status valid = CheckWrite(proposal, bytes); !valid.ok()) return valid;
+  if (proposal.expected_epoch.has_value()) {
+    if (absl::Status leads = CheckLeads(context_, *proposal.expected_epoch); !leads.ok()) return leads;
   }
-  if (absl::Status fits = CheckProposal(proposal.records, bytes); !fits.ok()) return fits;
   if (count_ < limits::kSessionWindowMax && bytes_ + *bytes <= context_.options.pending_bytes_max)
     return context_.tenancy == nullptr ? absl::OkStatus() : context_.tenancy->AdmitProposal(*bytes, bytes_);
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
@@ -100,38 +126,86 @@ void Writes::Add(Proposal proposal, ProposalDone done) {
   if (absl::Status refusal = Admit(proposal, &bytes); !refusal.ok()) return std::move(done)(std::move(refusal));
   bytes_ += bytes;
   ++count_;
+  const Instant deadline = context_.Now() + proposal.timeout;
+  if (proposal.id.has_value()) {
+    if (proposal.records.empty()) proposal.id = kOpenPlainSession;
+    unsent_.push_back({EncodeProposeCall(proposal), proposal.records.size(), bytes, proposal.expected_epoch, deadline,
+                       std::move(done)});
+    return;
+  }
   session_.Add({.records = std::move(proposal.records),
                 .bytes = bytes,
-                .terms = {proposal.host_version, proposal.frees_space},
+                .terms = {proposal.host_version, proposal.frees_space, proposal.expected_epoch},
                 .timeout = proposal.timeout,
-                .deadline = context_.Now() + proposal.timeout,
+                .deadline = deadline,
                 .done = std::move(done)});
 }
 
 void Writes::Send(bool would_wait) {
+  for (; !unsent_.empty(); unsent_.pop_front()) {
+    Numbered& write = unsent_.front();
+    std::string request = std::move(write.request);
+    const Instant deadline = write.deadline;
+    const std::optional<Epoch> only_in = write.expected_epoch;
+    auto done = [this, write = std::move(write)](const SideResult& result) mutable {
+      write.result = DecodeProposeResult(result);
+      OnNumberedResult(std::move(write));
+    };
+    caller_.Call(CallKind::kPropose, std::move(request), deadline, std::move(done), only_in);
+  }
   if (!session_.HasNext(would_wait)) return;
   const Instant now = context_.Now();
   while (const std::optional<SessionProposal> proposal = session_.Next(now, would_wait)) {
     caller_.Call(
         CallKind::kPropose, EncodeSessionProposal(*proposal), proposal->deadline,
-        [this, ticket = proposal->ticket](const SideResult& result) { OnResult(ticket, DecodeProposeResult(result)); });
+        [this, ticket = proposal->ticket](const SideResult& result) { OnResult(ticket, DecodeProposeResult(result)); },
+        proposal->terms.expected_epoch);
   }
 }
 
 void Writes::OnResult(uint64_t ticket, absl::StatusOr<Proposed> result) {
   const bool is_unapplied = result.ok() && result->base_offset >= applied_end_ && session_.Awaits(ticket);
   if (!is_unapplied) return session_.OnResult(context_.Now(), ticket, std::move(result));
-  static const auto* const late =
-      new absl::Status(MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
-                                 "the write is committed, but its deadline passed before this member had applied it"));
-  session_.OnCommitted(ticket, *late);
+  session_.OnCommitted(ticket, CommittedTooLate());
   const Offset base = result->base_offset;
   unapplied_.emplace(std::pair(base, ticket), *std::move(result));
+}
+
+// An opening's base offset is its session's number, and no place in the log.
+void Writes::OnNumberedResult(Numbered write) {
+  const bool has_results = write.result.ok() && write.records > 0;
+  if (has_results && write.result->results.size() != write.records) {
+    write.result = MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                             "a write with another number of records was applied under this id");
+  } else if (has_results && write.result->base_offset >= applied_end_) {
+    check_committed_at_ = std::min(check_committed_at_, write.deadline);
+    const Offset base = write.result->base_offset;
+    committed_.emplace(base, std::move(write));
+    return;
+  }
+  ended_.push_back(std::move(write));
+}
+
+void Writes::ReleaseNumbered(Instant now) {
+  while (!committed_.empty() && committed_.begin()->first < applied_end_)
+    ended_.push_back(std::move(committed_.extract(committed_.begin()).mapped()));
+  if (!committed_.empty() && now < check_committed_at_) return;
+  Instant earliest = Instant::Infinite();
+  for (auto next = committed_.begin(); next != committed_.end();) {
+    const auto at = next++;
+    if (now < at->second.deadline) {
+      earliest = std::min(earliest, at->second.deadline);
+      continue;
+    }
+    ended_.emplace_back(std::move(committed_.extract(at).mapped())).result = CommittedTooLate();
+  }
+  check_committed_at_ = std::max(earliest, now + kDeadlineCheckPause);
 }
 
 void Writes::NoteApplied(Offset applied_end) {
   applied_end_ = applied_end;
   const Instant now = context_.Now();
+  ReleaseNumbered(now);
   while (!unapplied_.empty() && unapplied_.begin()->first.first < applied_end) {
     const auto applied = unapplied_.extract(unapplied_.begin());
     session_.OnResult(now, applied.key().second, std::move(applied.mapped()));
@@ -142,23 +216,29 @@ void Writes::NoteApplied(Offset applied_end) {
 }
 
 void Writes::Complete() {
-  for (auto& [write, result] : session_.TakeEnded()) {
+  const auto complete = [this](auto& write, absl::StatusOr<Proposed>& result) {
     --count_;
     bytes_ -= write.bytes;
     HeedRefusal(&result);
     std::move(write.done)(std::move(result));
-  }
+  };
+  for (auto& [write, result] : session_.TakeEnded()) complete(write, result);
+  for (Numbered& write : std::exchange(ended_, {})) complete(write, write.result);
 }
 
 void Writes::FailAll(const absl::Status& why) {
   session_.FailUncarried(why);
   unapplied_.clear();
+  for (Numbered& write : std::exchange(unsent_, {})) ended_.emplace_back(std::move(write)).result = why;
+  for (auto& [offset, write] : std::exchange(committed_, {}))
+    ended_.emplace_back(std::move(write)).result = WithOutcome(why, Outcome::kUnknown);
   Complete();
 }
 
 Instant Writes::NextDeadline() const {
   if (empty()) return Instant::Infinite();
-  return std::min(session_.NextDeadline(), session_.IsGathering() ? caller_.GatheringEnd() : Instant::Infinite());
+  return std::min({session_.NextDeadline(), check_committed_at_,
+                   session_.IsGathering() ? caller_.GatheringEnd() : Instant::Infinite()});
 }
 
 }  // namespace quorate::quorum

@@ -1,13 +1,15 @@
 // File: quorum/calls/writes.h
 //
 // QuorumNode::Write. It carries the proposals of the member's WriteSession to the leader, and holds each result back
-// until this member has applied the records.
+// until this member has applied the records. A write with its caller's own id bypasses that session, which would
+// renumber it (M-115).
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_CALLS_WRITES_H_
 #define QUORATE_QUORUM_CALLS_WRITES_H_
 
 #include <cstdint>
+#include <list>
 #include <map>
 #include <optional>
 #include <string>
@@ -23,12 +25,17 @@ std::string EncodeProposeCall(const Proposal& proposal);
 std::optional<Proposal> DecodeProposeCall(absl::string_view bytes);
 SideResult EncodeProposeResult(const absl::StatusOr<Proposed>& proposed);
 
+// Refuses a write that no leader could take, and otherwise returns its size in `bytes`.
+absl::Status CheckWrite(const Proposal& proposal, size_t* bytes);
+
 class Writes {
  public:
   Writes(EngineContext& context, LeaderCaller& caller) : context_(context), caller_(caller) {}
 
   void Add(Proposal proposal, ProposalDone done);
-  [[nodiscard]] bool IsDue() const { return session_.IsGathering() && session_.HasNext(caller_.WouldWait()); }
+  [[nodiscard]] bool IsDue() const {
+    return !unsent_.empty() || (session_.IsGathering() && session_.HasNext(caller_.WouldWait()));
+  }
   // One step consists of these three. Complete runs the callbacks.
   void NoteApplied(Offset applied_end);
   void Send(bool would_wait);
@@ -40,8 +47,21 @@ class Writes {
   [[nodiscard]] Instant NextDeadline() const;
 
  private:
+  // A write with its caller's id, or the opening of a session for such writes.
+  struct Numbered {
+    std::string request = {};
+    size_t records = 0;
+    size_t bytes = 0;
+    std::optional<Epoch> expected_epoch = {};
+    Instant deadline = {};
+    ProposalDone done = {};
+    absl::StatusOr<Proposed> result = Proposed();
+  };
+
   absl::Status Admit(const Proposal& proposal, size_t* bytes) const;
   void OnResult(uint64_t ticket, absl::StatusOr<Proposed> result);
+  void OnNumberedResult(Numbered write);
+  void ReleaseNumbered(Instant now);
 
   EngineContext& context_;
   LeaderCaller& caller_;
@@ -51,6 +71,11 @@ class Writes {
   size_t bytes_ = 0;
   Offset applied_end_;
   std::map<std::pair<Offset, uint64_t>, Proposed> unapplied_;  // by base offset and ticket
+
+  std::list<Numbered> unsent_;
+  std::multimap<Offset, Numbered> committed_;  // by base offset, until this member has applied that
+  Instant check_committed_at_ = Instant::Infinite();
+  std::list<Numbered> ended_;
 };
 
 }  // namespace quorate::quorum
