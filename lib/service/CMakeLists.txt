@@ -5,7 +5,8 @@ set(clients client/client_calls.cc by_key/key_codec.cc by_key/key_router.cc clie
 set_source_files_properties(test_quorum/test_quorum.cc test_quorum/grpc_test_quorum.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(QUORATE_TCP)
   quorate_room(member
-    SOURCES member/certificate_watch.cc member/member_calls.cc member/member_security.cc member/own_log_store.cc
+    SOURCES member/certificate_watch.cc member/leader_work.cc member/member_calls.cc member/member_security.cc
+            member/own_log_store.cc
             member/own_methods.cc member/quorum_member.cc member/run_until_signalled.cc member/safe_start.cc
             test_quorum/test_quorum.cc
     SEEDED_SOURCES ${clients}

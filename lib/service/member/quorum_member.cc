@@ -20,6 +20,7 @@
 #include "quorum/disk/directory_role.h"
 #include "service/client/call_errors.h"
 #include "service/member/certificate_watch.h"
+#include "service/member/leader_work.h"
 #include "service/member/member_impl.h"
 #include "service/member/member_security.h"
 #include "service/member/own_log_store.h"
@@ -50,7 +51,15 @@ MemberService::Parts ServicePartsOf(const QuorumMemberOptions& options) {
 
 class QuorumMemberImpl final : public QuorumMember {
  public:
-  ~QuorumMemberImpl() override { Shutdown(absl::ZeroDuration()).IgnoreError(); }
+  ~QuorumMemberImpl() override {
+    if (leader_work_ != nullptr) {
+      leader_work_->End();
+      // The run may be waiting for the very callback that destroys this member, so that wait has a limit.
+      if (node_->IsInCallback() && !leader_work_->RunsHere()) leader_work_->AwaitRun(service::kLeaderWorkPatience);
+      if (node_->IsInCallback() || leader_work_->RunsHere()) leader_work_.reset();
+    }
+    Shutdown(absl::ZeroDuration()).IgnoreError();
+  }
 
   absl::Status Open(QuorumMemberOptions options, const service::MemberNetwork& network) {
     for (std::shared_ptr<LogSink>* sink : {&options.log_sink, &options.storage.log_sink, &options.listener.log_sink})
@@ -90,14 +99,24 @@ class QuorumMemberImpl final : public QuorumMember {
 
   absl::Status Shutdown(absl::Duration deadline) override {
     const Instant began = SystemClock()->Now();
-    const absl::Status stopped = node_ == nullptr ? absl::OkStatus() : node_->Shutdown(deadline);
+    const auto left = [&] { return std::max(deadline - (SystemClock()->Now() - began), absl::ZeroDuration()); };
+    if (leader_work_ != nullptr && !node_->IsInCallback()) {
+      if (leader_work_->RunsHere()) {
+        return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                         "Shutdown was called inside while_leading, and would wait for that to return; call it on "
+                         "another thread");
+      }
+      // The successor's run should begin after this one has returned, but the hand-over needs time too.
+      leader_work_->End();
+      leader_work_->AwaitRun(deadline / 2);
+    }
+    const absl::Status stopped = node_ == nullptr ? absl::OkStatus() : node_->Shutdown(left());
     // The node refuses a Shutdown call from inside its own callbacks. The node keeps running in that case, so don't
     // stop its listener.
     if (ReasonOf(stopped) == Reason::kRefused) return stopped;
+    if (leader_work_ != nullptr) leader_work_->AwaitRun(absl::InfiniteDuration());
     const MutexLock lock(services_mutex_);
-    for (; !services_.empty(); services_.pop_back()) {
-      services_.back()->Drain(std::max(deadline - (SystemClock()->Now() - began), absl::ZeroDuration()));
-    }
+    for (; !services_.empty(); services_.pop_back()) services_.back()->Drain(left());
     if (listener_ != nullptr) listener_->Stop(absl::ZeroDuration());
     return stopped;
   }
@@ -117,8 +136,18 @@ class QuorumMemberImpl final : public QuorumMember {
     if (options.authorize != nullptr || !options.rpc_operations.empty()) port = &methods_.emplace(options, port);
     if (status.ok() && options.attach_rpc != nullptr) status = options.attach_rpc(node_.get(), port);
     if (status.ok() && methods_.has_value()) status = methods_->Check(*parts.log_sink);
+    if (status.ok() && options.while_leading != nullptr) status = PrepareLeaderWork(options, parts.executors);
     if (status.ok()) status = node_->Start();
-    return status.ok() && listener_ != nullptr ? listener_->Start() : status;
+    if (status.ok() && listener_ != nullptr) status = listener_->Start();
+    if (status.ok() && leader_work_ != nullptr) leader_work_->Begin();
+    return status;
+  }
+
+  absl::Status PrepareLeaderWork(const QuorumMemberOptions& options, ExecutorFactory* executors) {
+    auto work = service::LeaderWork::Create(node_.get(), options.while_leading, executors);
+    if (!work.ok()) return work.status();
+    leader_work_ = *std::move(work);
+    return absl::OkStatus();
   }
 
   absl::Status Keep(absl::StatusOr<std::unique_ptr<MemberService>> service) {
@@ -191,6 +220,7 @@ class QuorumMemberImpl final : public QuorumMember {
   std::unique_ptr<TcpListener> listener_;
   std::optional<service::OwnMethods> methods_;  // the application may keep the pointer
   std::unique_ptr<QuorumNode> node_;
+  std::unique_ptr<service::LeaderWork> leader_work_;  // null without `while_leading`
   Mutex services_mutex_;
   std::vector<std::unique_ptr<MemberService>> services_ QUORATE_GUARDED_BY(services_mutex_);
 };
