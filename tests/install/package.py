@@ -37,7 +37,7 @@ class Package(unittest.TestCase):
             find_package(quorate ${WANTED} REQUIRED COMPONENTS quorum)
         """)
         package = f"-Dquorate_DIR={next(PREFIX.glob('lib*/**/cmake/quorate'))}"
-        for wanted in ("0.1", "0.4", "0.5", "1.0"):
+        for wanted in ("0.1", "0.4", "0.5", "1.0", "1.1"):
             with self.subTest(wanted):
                 project.configure(package, f"-DWANTED={wanted}")
         self.assertIn("requested version", project.configure(package, "-DWANTED=2.0", fails=True))

@@ -32,9 +32,17 @@ provide() {
   mv "$(find "$work/$commit/build/release" -name "$2" -type f -perm -u+x -print -quit)" "$old"
 }
 
-provide 0.5.0 entry_point --quick
-"$SETUP_PYTHON" -B "$here/../processes/entry_points/upgrade.py" "$SETUP_BUILD"/{bin/quorate,tests/processes/entry_points/entry_point} "$old"
+upgrade_entry_points() {
+  provide "$1" entry_point --quick
+  "$SETUP_PYTHON" -B "$here/../processes/entry_points/upgrade.py" \
+    "$SETUP_BUILD"/{bin/quorate,tests/processes/entry_points/entry_point} "$old" "$1"
+}
+
+upgrade_entry_points 1.0.0
 if $only_last; then exit 0; fi
+provide 1.0.0 quorate --quick
+"$SETUP_PYTHON" -B "$here/../processes/operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
+upgrade_entry_points 0.5.0
 (setup_build counter_member replicated_kv partitioned_workers sharded_kv groups_host)
 provide 0.5.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../processes/operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"

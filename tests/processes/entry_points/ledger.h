@@ -16,6 +16,7 @@ void AppendFirstWord(absl::string_view record, std::string* words);
 // question "bad" passes a fault first.
 ReplicaMachine NewLedger(const std::string& database);
 ReplicaMachine NewSqlLedger(const std::string& database);
+ReplicaMachine NewRocksLedger(const std::string& database);
 absl::StatusOr<std::string> DigestOf(const ReplicaMachine& ledger);
 
 // `Dependencies` has the fields state_machine and disk_state_machine.

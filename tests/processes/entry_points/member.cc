@@ -13,6 +13,9 @@ class MemberEntry final : public EntryPoint {
     settings.FillGroup(&options.quorum);
     options.http = StatusServer(settings.Text("http"));
     ledger_ = NewLedger(settings.Database(settings.Text("data") + "-database"));
+#ifdef QUORATE_HAS_ROCKS_LEDGER
+    if (settings.Has("rocksdb")) ledger_ = NewRocksLedger(settings.Text("data") + "-database");
+#endif
     Attach(ledger_, &options);
     options.digest = [this] { return DigestOf(ledger_); };
     options.clients = RemoteClients{.query = ledger_.query};

@@ -135,6 +135,7 @@ class Service:
             "listeners": listeners(settings["bind"]), "advertised.listeners": listeners("127.0.0.1"),
             "controller.listener.names": "CONTROLLER", "inter.broker.listener.name": "BROKER",
             "listener.security.protocol.map": f"BROKER:{protocol},CONTROLLER:{protocol}",
+            "log.retention.ms": -1,  # keepsake.py opens old records
         }
         if "key" in settings:
             properties |= {"ssl.keystore.location": settings["key"], "ssl.truststore.location": settings["trust"],

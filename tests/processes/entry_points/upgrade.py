@@ -1,10 +1,12 @@
-"""Upgrades each entry point from release 0.5 under load, rolls it back while the level is held, and upgrades it again.
+"""Upgrades each entry point from RELEASE under load, rolls it back while the level is held, and upgrades it again.
 
-    upgrade.py QUORATE PROGRAM OLD_PROGRAM [KIND…]
+    upgrade.py QUORATE PROGRAM OLD_PROGRAM RELEASE [KIND…]
 
-Both programs are entry_point. Every process writes and reads throughout, and so does a client of each release.
+Both programs are entry_point. Every process writes and reads throughout, and so does a client of each release. From
+release 1.0.0 on, a member and a cluster also run on SQLite with migrations.
 """
 
+import re
 import sys
 import threading
 import time
@@ -15,8 +17,12 @@ from contextlib import contextmanager
 from rig import CLIENT, IDS, KINDS, Service, each, eventually, require, service
 from rows import NO_CLIENT
 
-QUORATE, NEW, OLD = sys.argv[1:4]
-HELD = {"level": 3, "version": 11}
+# isort: split
+from levels import NEWEST, RELEASED, Levels  # rig.py adds its folder to the path
+
+QUORATE, NEW, OLD, RELEASE = sys.argv[1:5]
+OLD_LEVELS = RELEASED[RELEASE]
+HELD = {"level": OLD_LEVELS.quorum, "version": OLD_LEVELS.version}
 REFILL_PATIENCE_S = 15
 
 
@@ -46,15 +52,16 @@ def install(made: Service, node: int, program: str, *, wipes: bool = False, **se
         made.await_in_sync()
 
 
-def has_risen(made: Service) -> bool:
+def is_at(made: Service, levels: Levels) -> bool:
     if made.kind in ("member", "host"):
-        return int(made[1].ask("level").must()) > HELD["level"]
-    return f"FinalizedVersionLevel: {HELD['version'] + 1}" in made.tool("features", "describe")
+        return int(made[1].ask("level").must()) == levels.quorum
+    level = re.findall(r"quorate\.version\s.*FinalizedVersionLevel: (\d+)", made.tool("features", "describe"))
+    return level == [str(levels.version)]
 
 
-def upgrade(kind: str) -> None:
+def upgrade(kind: str, **settings: object) -> None:
     with service(kind, QUORATE, OLD) as made:
-        made.found(log_bytes=5000)
+        made.found(log_bytes=5000, **settings)
         if kind not in NO_CLIENT:
             made.start_client(CLIENT - 1, OLD)
             made.start_client(CLIENT, NEW)
@@ -67,18 +74,19 @@ def upgrade(kind: str) -> None:
         for node in IDS:
             install(made, node, OLD)
         for node in IDS:
-            require(not has_risen(made), "the level has risen beside the old release")
+            require(is_at(made, OLD_LEVELS), "the level has changed beside the old release")
             install(made, node, NEW)
-        eventually("the level rises", lambda: has_risen(made))
+        eventually("the level is the newest", lambda: is_at(made, NEWEST))
         install(made, 1, NEW, wipes=True)
         for event in ("halt", "history_conflict"):
             require(f"event={event} " not in made.logs(), f"a process has logged event={event}")
         outcomes = list(made.writes.values())
-        print(f"{kind}: {outcomes.count('ok')} of {len(outcomes)} writes were acknowledged, and are there", flush=True)
+        name = f"{kind} on SQLite" if settings else kind
+        print(f"{name}: {outcomes.count('ok')} of {len(outcomes)} writes were acknowledged, and are there", flush=True)
 
 
 def upgrade_onto_new_disks(kind: str) -> None:
-    """The supervisor watches only readiness, and the old release can't say what it has for a new disk."""
+    """The supervisor watches only readiness, and release 0.5 can't say what it has for a new disk."""
     with service(kind, QUORATE, OLD) as made:
         made.found()
         for node in IDS:
@@ -97,7 +105,11 @@ def upgrade_onto_new_disks(kind: str) -> None:
 
 if __name__ == "__main__":
     with ProcessPoolExecutor(2) as processes, ProcessPoolExecutor(2) as waiting:
-        kinds = sys.argv[4:] or KINDS
+        kinds = sys.argv[5:] or KINDS
         refills = waiting.map(upgrade_onto_new_disks, {"host", "cluster"}.intersection(kinds))
-        list(processes.map(upgrade, kinds))
+        upgrades = [processes.submit(upgrade, kind) for kind in kinds]
+        if RELEASE != "0.5.0":
+            upgrades += [processes.submit(upgrade, kind, release=2) for kind in kinds if kind in ("member", "cluster")]
+        for each_upgrade in upgrades:
+            each_upgrade.result()
         list(refills)

@@ -1,4 +1,4 @@
-"""Upgrades a cluster of 0.3 to 0.5 under load, rolls it back while quorate.version is held, and upgrades it for good.
+"""Upgrades a cluster of 0.3 or later under load, rolls it back while quorate.version is held, and upgrades it for good.
 
     rollback.py PROGRAM OLD_PROGRAM
 
@@ -6,18 +6,16 @@ tests/release/rolling_update.sh builds OLD_PROGRAM. No acknowledged record or to
 halt. Snapshots are frequent, so each release loads those of the other.
 """
 
-import re
 import sys
-from pathlib import Path
 
 from bare_calls import finalized_level
+from levels import NEWEST, RELEASED
 from load import Load, steady_load
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 NEW, OLD = sys.argv[1:3]
-OLD_LEVEL = {"0.3.0": 6, "0.4.0": 9, "0.5.0": 11}[Nodes.run(OLD, "--version").split()[-1]]
-HEADER = Path(__file__).resolve().parents[3] / "include/quorate/metadata.h"
-NEW_LEVEL = int(re.findall(r"kQuorateVersionMax = (\d+)", HEADER.read_text())[0])
+OLD_LEVEL = RELEASED[Nodes.run(OLD, "--version").split()[-1]].version
+NEW_LEVEL = NEWEST.version
 RATE = 200
 SETTINGS: dict[str, object] = {
     "metadata.log.max.record.bytes.between.snapshots": 4000,
