@@ -18,10 +18,10 @@
 #include <cstring>
 #include <fstream>
 #include <iterator>
-#include <map>
 #include <memory>
 #include <string>
 
+#include "quorate/persistent_map.h"
 #include "quorate/state_machine.h"
 #include "quorate/testing/simulator.h"
 
@@ -52,9 +52,9 @@ class Seats : public q::StateMachine {
   // A snapshot: the guests and their seats. The bug is what is missing: the number of the last seat that was granted. A
   // member that is loaded from this grants a seat that somebody already left - and the others don't.
   absl::StatusOr<std::unique_ptr<q::SnapshotSource>> CaptureSnapshot() override {
-    std::map<std::string, int> all = seat_of_;
+    q::PersistentMap<std::string, int> all = seat_of_;  // costs O(1)
     if (!with_bug_) all[""] = last_seat_;
-    return std::make_unique<Source>(std::move(all));
+    return q::SnapshotOf(all, [](const std::string& name, int seat) { return std::to_string(seat) + " " + name; });
   }
 
   absl::Status LoadSnapshot(q::SnapshotRecords& records, q::LogPosition) override {
@@ -73,24 +73,11 @@ class Seats : public q::StateMachine {
     return absl::OkStatus();
   }
 
-  int SeatOf(const std::string& name) const { return seat_of_.contains(name) ? seat_of_.at(name) : 0; }
+  int SeatOf(const std::string& name) const { return seat_of_.contains(name) ? seat_of_.find(name)->second : 0; }
 
  private:
-  // Hands out a copy, record by record, while the state machine goes on. A large state would share structure instead.
-  struct Source : q::SnapshotSource {
-    explicit Source(std::map<std::string, int> seats) : seats(std::move(seats)), at(this->seats.begin()) {}
-    absl::StatusOr<std::optional<std::string>> Next() override {
-      if (at == seats.end()) return std::nullopt;
-      std::string record = std::to_string(at->second) + " " + at->first;
-      ++at;
-      return std::optional<std::string>(std::move(record));
-    }
-    std::map<std::string, int> seats;
-    std::map<std::string, int>::iterator at;
-  };
-
   const bool with_bug_;
-  std::map<std::string, int> seat_of_;
+  q::PersistentMap<std::string, int> seat_of_;
   int last_seat_ = 0;
 };
 
