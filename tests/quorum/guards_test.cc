@@ -41,6 +41,7 @@ class ProbedDatabase final : public DiskStateMachine {
 struct Settings {
   std::map<int, std::unique_ptr<ProbedDatabase>> databases;
   std::map<int, int32_t> versions;
+  std::map<int, std::string> digest_formats;
   std::optional<StrandWatch> own_snapshots;  // with it, a node doesn't recognise its store
 };
 
@@ -53,7 +54,7 @@ class Quorum : public Settings, public QuorumCluster {
       const int id = options.self.id.value();
       options.disk_reserve_bytes = 256u << 10;
       options.host_version = versions[id];
-      options.digest = [this, id] { return absl::StrCat(At(id).machine->sum); };
+      options.digest = [this, id] { return absl::StrCat(digest_formats[id], At(id).machine->sum); };
     };
     adjust_dependencies = [this, on_disk](Member& member, QuorumDependencies& dependencies) {
       dependencies.files = &member.files;
@@ -114,6 +115,11 @@ class Quorum : public Settings, public QuorumCluster {
   }
   bool Reports(int id, const std::string& kind) {
     return std::ranges::count(At(id).node->Describe().problems, kind, &HealthProblem::kind) > 0;
+  }
+  std::string Remedy(int id, const std::string& kind) {
+    const std::vector<HealthProblem> problems = At(id).node->Describe().problems;
+    const auto found = std::ranges::find(problems, kind, &HealthProblem::kind);
+    return found == problems.end() ? "" : found->remedy;
   }
   void CheckStandsBack(int id, const std::string& kind) {
     REQUIRE(Reports(id, kind));
@@ -240,6 +246,46 @@ TEST_CASE("M-160: a leader with a damaged database stands back until it has anot
   cluster.Restart(1);
   CHECK(cluster.Read(1).ok());
   CHECK(cluster.At(1).node->Describe().not_ready.empty());
+}
+
+TEST_CASE("M-160: if all databases are damaged, the remedy keeps them, and brings the members back",
+          "[quorum][remedy]") {
+  Quorum cluster(/*on_disk=*/true);
+  for (const int id : {1, 2, 3}) cluster.Trim(id);
+  for (const int id : {1, 2, 3}) cluster.databases[id]->damage = absl::DataLossError("a page is torn");
+  cluster.Pass(2);
+  for (const int id : {1, 2, 3}) {
+    CHECK_FALSE(cluster.At(id).node->Describe().not_ready.empty());
+    CHECK_THAT(cluster.Remedy(id, "database_unsound"), Contains("Only if another voter is ready, stop this member") &&
+                                                           Contains("may be the last copy") &&
+                                                           Contains("remove /data/unsound"));
+  }
+  cluster.Crash(1);
+  REQUIRE(cluster.At(1).files.Remove("/data/unsound").ok());
+  cluster.Restart(1);
+  REQUIRE(cluster.At(1).node->Describe().not_ready.empty());
+  for (const int id : {2, 3}) {
+    cluster.Crash(id);
+    REQUIRE(RemoveTree(&cluster.At(id).files, "/database").ok());
+    cluster.Restart(id);
+    CHECK(cluster.Await([&] { return cluster.At(id).node->Describe().not_ready.empty(); }));
+    CHECK(cluster.At(id).machine->sum == 1234567);
+  }
+}
+
+TEST_CASE("M-160: a member whose release has another digest is told of host_version", "[quorum][remedy]") {
+  Quorum cluster;
+  cluster.digest_formats[3] = "new ";
+  cluster.Compare(2);
+  cluster.Pass(1);
+  CHECK_THAT(cluster.Remedy(3, "replica_unsound"), Contains("higher host_version") && Contains("remove /data/unsound"));
+  cluster.Crash(3);
+  REQUIRE(cluster.At(3).files.Remove("/data/unsound").ok());
+  cluster.versions[3] = 1;
+  cluster.Restart(3);
+  cluster.Compare(2);
+  cluster.Pass(1);
+  CHECK(cluster.Read(3).ok());
 }
 
 TEST_CASE("M-160: a sole member reads from its damaged database, and recovers when its probe does", "[quorum]") {

@@ -325,7 +325,7 @@ absl::Status Applier::Migrate(const VersionRecord& record, Offset offset) {
                                   parts_.database == nullptr
                                       ? ", and this node runs a plain StateMachine: convert it too"
                                       : ", and the one before has failed here. Run the other members' program, and "
-                                        "move the database away. The failure: " +
+                                        "move the database away once one of them is ready. The failure: " +
                                             versions_.failure));
   }
   parts_.owner->BetweenCalls(applied_.end, /*is_inside_batch=*/false);

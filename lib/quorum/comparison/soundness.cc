@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "base/final_error.h"
+#include "base/last_copy.h"
 #include "base/problem_kinds.h"
 #include "quorate/limits.h"
 #include "quorum/engine.h"
@@ -115,17 +116,17 @@ void Soundness::Publish() {
   // The next probe or verdict tries again.
   const absl::Status kept = Store();
   const std::string remark = kept.ok() ? "" : absl::StrCat("; a restart would forget that: ", kept.message());
-  const auto report = [&](const char* kind, const std::string& cause, const char* remedy) {
+  const auto report = [&](const char* kind, const std::string& cause, const std::string& remedy) {
     if (cause.empty()) return engine_->problems().Clear(kind);
     engine_->problems().Raise(MakeProblem(kind, cause + remark, remedy + HowToOverrule()));
   };
-  report(
-      "replica_unsound", verdict_.difference,
-      "Once the other voters are ready, stop this member, set its data directory and its database aside, and start it "
-      "empty. Until then only it may have the newest writes, and it gives no copy to a voter that waits for one.");
+  report("replica_unsound", verdict_.difference,
+         "If this member's release computes its digest in another way than the others', its state may be right: give "
+         "that release a higher host_version, and overrule the verdict. Otherwise wait until the other voters are "
+         "ready, stop this member, set its data directory and its database aside, and start it empty. Until then only "
+         "it may have the newest writes, and it gives no copy to a voter that waits for one.");
   report("database_unsound", Damage(),
-         "Stop this member, move its database away, and start it. It gets a new one from its log or a peer. Without "
-         "peers, restore a backup.");
+         UnlessLastCopy("stop this member, move its database away, and start it, so that it gets a new one") + ".");
 }
 
 absl::Status Soundness::Store() {

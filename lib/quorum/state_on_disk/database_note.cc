@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "base/last_copy.h"
 #include "base/little_endian.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -33,8 +34,8 @@ Uuid TakeUuid(ByteReader* in) {
 
 absl::Status DamagedNote() {
   return MakeError(Reason::kCorruption, Outcome::kNotApplied,
-                   "the database's note is damaged, or was not stored as binary data. Move the database away, so that "
-                   "this member gets a new one");
+                   "the database's note is damaged, or was not stored as binary data. " +
+                       UnlessLastCopy("move the database away, so that this member gets a new one"));
 }
 
 }  // namespace

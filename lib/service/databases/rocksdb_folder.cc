@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/last_copy.h"
 #include "quorate/system.h"
 #include "storage/directory_hold.h"
 
@@ -214,9 +215,9 @@ absl::StatusOr<std::unique_ptr<OpenFolder>> OpenLiveFolder(const Settings& setti
   const bool is_new = !std::ranges::binary_search(*names, std::string("CURRENT"));
   // RocksDB would begin a new database, and delete these files as obsolete.
   if (is_new && (HasFileOfType(*names, ".sst") || HasFileOfType(*names, ".log"))) {
-    return absl::DataLossError(absl::StrCat("RocksDB: ", folder,
-                                            " has data, but no file CURRENT. Put that back, or move the folder away, "
-                                            "so that this member gets a new database"));
+    return absl::DataLossError(
+        absl::StrCat("RocksDB: ", folder, " has data, but no file CURRENT: put that back. ",
+                     UnlessLastCopy("move the folder away instead, so that this member gets a new database")));
   }
   const absl::StatusOr<Descriptors> families = DescribeFamilies(settings, folder, is_new);
   if (!families.ok()) return families.status();

@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/last_copy.h"
 #include "base/mutex.h"
 #include "quorate/system.h"
 #include "quorum/apply/local_call.h"
@@ -150,9 +151,11 @@ struct RocksDbStateMachine::State {
     note = std::move(chain.note);
     commits = chain.commits;
     if (!read.ok() || !chain.has_gap) return read;
-    return absl::DataLossError(absl::StrCat("RocksDB: ", folder->db->GetName(),
-                                            " lacks commits before its last one, because a write-ahead log was lost "
-                                            "or cut. Move the folder away, so that this member gets a new database"));
+    return absl::DataLossError(
+        absl::StrCat("RocksDB: ", folder->db->GetName(),
+                     " lacks commits before its last one, because a write-ahead log was lost "
+                     "or cut. ",
+                     UnlessLastCopy("move the folder away, so that this member gets a new database")));
   }
 
   const rocks::Settings settings;

@@ -1,6 +1,7 @@
 #include "service/member/own_log_store.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/last_copy.h"
 #include "quorate/status.h"
 
 namespace quorate::service {
@@ -41,10 +42,11 @@ absl::StatusOr<std::unique_ptr<LogStore>> OpenOwnLogStore(FileSystem* files, con
   absl::StatusOr<std::unique_ptr<LogStore>> store = make_log_store(owner, *is_new);
   if (!store.ok()) return store;
   if (*store == nullptr || (*store)->owner() != owner) {
-    return MakeError(Reason::kWrongReplica, Outcome::kNotApplied,
-                     absl::StrCat("the log store doesn't name replica ", owner.replica.ToString(), " of ", path,
-                                  " as its owner(). If one of the two was lost, move the other away too; the member "
-                                  "then copies the log from its peers"));
+    return MakeError(
+        Reason::kWrongReplica, Outcome::kNotApplied,
+        absl::StrCat("the log store doesn't name replica ", owner.replica.ToString(), " of ", path,
+                     " as its owner(). One of the two may be lost. ",
+                     UnlessLastCopy("move the other away too, so that the member copies the log from its peers")));
   }
   absl::Status marked = *is_new ? files->Rename(path + kOwnLogAnnounced, path + kOwnLogExists) : absl::OkStatus();
   if (marked.ok()) marked = files->SyncDirectory(path);
