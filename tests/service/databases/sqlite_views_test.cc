@@ -103,6 +103,9 @@ TEST_CASE("A SQLite view keeps the state of its moment") {
   REQUIRE(replica->Write("ALTER TABLE t RENAME TO u") == "");
   CHECK(Seen(replica->View().value()) == "INVALID_ARGUMENT: SQLite: no such table: t");
   CHECK(Seen(replica->View().value(), "SELECT n FROM u") == "1 2");
+  // SQLite wouldn't notice by itself that this statement needs a newer schema.
+  REQUIRE(replica->Write("CREATE TABLE child (k REFERENCES u)") == "");
+  CHECK_THAT(Seen(replica->View().value(), "PRAGMA foreign_key_list(child)"), matchers::Contains("u k"));
   CHECK(Seen(first) == "1");
   CHECK_THAT(Seen(SqliteView()), matchers::Contains("empty"));
 }

@@ -34,10 +34,7 @@ absl::StatusOr<std::unique_ptr<ReadConnection>> ReadConnection::Open(const Sqlit
   sqlite3_db_config(db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
   sqlite3_busy_timeout(db, kViewBusyMs);
   if (options.set_up) {
-    absl::Status status = options.set_up(db);
-    // SQLite may have read the schema before it had the application's functions.
-    if (status.ok()) status = ExecSqlite(db, "PRAGMA writable_schema = RESET");
-    if (!status.ok()) return status;
+    if (absl::Status set = options.set_up(db); !set.ok()) return set;
   }
   connection->client_steps_max_ = options.client_steps_max;
   connection->InstallRules();
@@ -68,8 +65,15 @@ void ReadConnection::InstallRules() {
   sqlite3_extended_result_codes(db(), 1);
 }
 
-// BEGIN alone fixes nothing. This pragma reads the file, and leaves parsing the schema to the holder's thread.
-absl::Status ReadConnection::Begin() { return ExecSqlite(db(), "BEGIN; PRAGMA main.schema_version"); }
+absl::Status ReadConnection::Begin() {
+  if (absl::Status begun = ExecSqlite(db(), "BEGIN"); !begun.ok()) return begun;
+  // BEGIN alone fixes nothing. This pragma reads the file, and leaves parsing the schema to the holder's thread.
+  const absl::StatusOr<SqlRows> version = QuerySqlite(db(), "PRAGMA main.schema_version");
+  if (!version.ok() || std::exchange(schema_version_, *version) == *version) return version.status();
+  // SQLite checks its copy of the schema for most statements, but not for all.
+  statements_.Clear();
+  return ExecSqlite(db(), "PRAGMA writable_schema = RESET");
+}
 
 bool ReadConnection::End() { return !is_interrupted_ && !has_met_damage_ && ExecSqlite(db(), "ROLLBACK").ok(); }
 
@@ -136,9 +140,8 @@ absl::StatusOr<SqlRows> ReadConnection::CollectRows(bool is_from_client,
 absl::StatusOr<SqlRows> ReadConnection::RunOne(const std::string& text, absl::Span<const SqlValue> parameters) {
   return CollectRows(/*is_from_client=*/false, [&](SqlRows* rows) {
     absl::StatusOr<SqliteStatement> prepared = statements_.Take(text);
-    const bool was_cached = *prepared != nullptr;
     const char* rest = "";
-    if (!was_cached) prepared = Prepare(text.c_str(), &rest);
+    if (*prepared == nullptr) prepared = Prepare(text.c_str(), &rest);
     if (!prepared.ok()) return prepared.status();
     sqlite3_stmt* const statement = prepared->get();
     if (statement == nullptr || !FirstSqlToken(rest).empty() || text.find('\0') != std::string::npos) {
@@ -149,11 +152,6 @@ absl::StatusOr<SqlRows> ReadConnection::RunOne(const std::string& text, absl::Sp
     }
     absl::Status status = BindSqlValues(statement, parameters) == SQLITE_OK ? Step(statement, rows) : Failure();
     if (status.ok() && IsRowKeyword(FirstSqlToken(text.c_str()))) statements_.Put(text, *std::move(prepared));
-    // A statement that was prepared for an earlier view's schema fails only in its first step.
-    if (absl::IsFailedPrecondition(status) && IsSqlMistake(db()) && PrepareSqlite(db(), text.c_str()) == nullptr &&
-        IsSqlMistake(db())) {
-      return absl::InvalidArgumentError(status.message());
-    }
     return status;
   });
 }

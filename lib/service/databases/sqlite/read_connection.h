@@ -51,6 +51,7 @@ class ReadConnection {
   int steps_per_tick_ = 0;
   std::atomic<bool> is_interrupted_{false};
   bool has_met_damage_ = false;
+  SqlRows schema_version_;  // at the last Begin; the first one drops what SQLite has parsed before set_up had run
   // These three describe the running call of the application.
   SqlScope* scope_ = nullptr;
   int64_t steps_ = 0;
