@@ -102,8 +102,8 @@ elseif(QUORATE_CLUSTER AND NOT QUORATE_NODE)
   endif()
 endif()
 
-# A vendored gRPC lacks the name under which a benchmark runs its code generator.
-if(QUORATE_BUILD_BENCH AND TARGET grpc_cpp_plugin AND NOT TARGET gRPC::grpc_cpp_plugin)
+# A vendored gRPC lacks the name under which a benchmark and an example run its code generator.
+if((QUORATE_BUILD_BENCH OR QUORATE_BUILD_EXAMPLES) AND TARGET grpc_cpp_plugin AND NOT TARGET gRPC::grpc_cpp_plugin)
   add_executable(gRPC::grpc_cpp_plugin ALIAS grpc_cpp_plugin)
 endif()
 

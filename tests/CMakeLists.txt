@@ -22,7 +22,7 @@ find_program(QUORATE_CLIENT_PYTHON python3 HINTS ${PROJECT_SOURCE_DIR}/build/con
 quorate_add_to_layer(consensus base raft scenarios storage transport quorum service/databases testing simulator models)
 if(QUORATE_GRPC)
   quorate_add_to_layer(consensus multiraft simulator/host processes/hosts net service)
-  quorate_add_to_layer(cluster config security metadata controller layers)
+  quorate_add_to_layer(cluster config security metadata controller layers processes/replicated_kv)
   quorate_add_to_layer(broker wire broker/journal cluster/partition broker/groups broker/transactions broker/shares broker)
   # These share programs with the broker's tests.
   quorate_add_to_layer(cluster cluster/requests cluster/reports cluster/data_plane)

@@ -3,7 +3,7 @@
 //
 //   durable_counter DIRECTORY PORT
 //
-// This quorum has one member, which therefore leads. examples/replicated_kv starts three members in the same way.
+// This quorum has one member, which therefore leads. examples/coordination starts three members in the same way.
 #include <cstdint>
 #include <cstdio>
 #include <string>

@@ -1,7 +1,7 @@
 // Three quorum members in one process, and a counter that survives losing the one that leads. A quorum agrees on one
 // list of records; whatever state you compute from the records alone is the same on all members: here, a sum. What is
 // proposed to the leader is committed once a majority (here two) has it, and then applied everywhere. In production the
-// members are processes on different machines, each a QuorumMember with files and a port (examples/replicated_kv).
+// members are processes on different machines, each a QuorumMember with files and a port (examples/coordination).
 #include <condition_variable>
 #include <cstdio>
 #include <future>

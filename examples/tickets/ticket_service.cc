@@ -1,5 +1,5 @@
 // A service with TLS, permissions, remote clients, admin commands, probes, metrics and an orderly stop.
-// docs/manual/running-a-service.md explains it. examples/replicated_kv adds snapshots, without which the log only
+// docs/manual/running-a-service.md explains it. examples/coordination adds snapshots, without which the log only
 // grows.
 #include <iostream>
 

@@ -66,7 +66,7 @@ check_example() {
   for count in 1 2; do
     [[ $(/tmp/snippet/outside /tmp/snippet/data 9500) == "the counter is $count" ]] || fail "the snippet didn't count"
   done
-  cmake -S /check/examples/replicated_kv -B /tmp/example -G Ninja
+  cmake -S /check/replicated_kv -B /tmp/example -G Ninja
   cmake --build /tmp/example
   /tmp/example/replicated_kv
   local flags
@@ -100,7 +100,8 @@ case ${1:-} in
     bare_make "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$root"
     echo "127.0.0.1 localhost" >>"$root/etc/hosts"  # Docker and Debian's installer add this line too
     mkdir "$root/check"
-    cp -r "$packages"/*.deb "$top/examples" "$top/tests/install/outside" "${BASH_SOURCE[0]}" "$root/check/"
+    cp -r "$packages"/*.deb "$top/examples" "$top/tests/install/outside" "$top/tests/processes/replicated_kv" \
+      "${BASH_SOURCE[0]}" "$root/check/"
     bare_enter "$root" /check/bare_debian.sh --install
     bare_enter --net "$root" /check/bare_debian.sh --check
     echo "The packages work in a bare Debian."

@@ -28,6 +28,7 @@ else()
     # Not among the linker's flags: the checks of the compiler would be linked with them, too.
     file(WRITE ${BUILD}/objects.cmake "link_libraries(${OBJECTS})\n")
     set(objects -DCMAKE_PROJECT_replicated_kv_INCLUDE=${BUILD}/objects.cmake
+      -DCMAKE_PROJECT_coordination_INCLUDE=${BUILD}/objects.cmake
       -DCMAKE_PROJECT_custom_adapters_INCLUDE=${BUILD}/objects.cmake
       -DCMAKE_PROJECT_stranger_node_INCLUDE=${BUILD}/objects.cmake)
   endif()

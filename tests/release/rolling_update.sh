@@ -49,7 +49,7 @@ provide 0.5.0 quorate --quick
 provide 0.4.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../processes/operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
 provide 0.4.0 replicated_kv --quick
-"$SETUP_PYTHON" -B "$here/../processes/operations/mixed_quorum.py" "$SETUP_BUILD/examples/replicated_kv/replicated_kv" "$old"
+"$SETUP_PYTHON" -B "$here/../processes/operations/mixed_quorum.py" "$SETUP_BUILD/tests/processes/replicated_kv/replicated_kv" "$old"
 "$SETUP_PYTHON" -B "$here/../processes/operations/any_member.py" "$SETUP_BUILD/tests/processes/operations/counter_member" --old "$old"
 for example in partitioned_workers sharded_kv; do
   provide 0.4.0 $example --quick

@@ -1,4 +1,4 @@
-"""Runs three members of examples/replicated_kv, and a client that writes to them."""
+"""Runs three members of tests/processes/replicated_kv, and a client that writes to them."""
 
 import subprocess
 import threading

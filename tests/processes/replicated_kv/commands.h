@@ -1,6 +1,6 @@
 // The parts of the program. replicated_kv.cc describes their command lines.
-#ifndef QUORATE_EXAMPLES_REPLICATED_KV_COMMANDS_H_
-#define QUORATE_EXAMPLES_REPLICATED_KV_COMMANDS_H_
+#ifndef QUORATE_TESTS_PROCESSES_REPLICATED_KV_COMMANDS_H_
+#define QUORATE_TESTS_PROCESSES_REPLICATED_KV_COMMANDS_H_
 
 #include <cstdint>
 #include <optional>
@@ -24,4 +24,4 @@ absl::Status Simulate(uint64_t seeds);
 
 }  // namespace kv
 
-#endif  // QUORATE_EXAMPLES_REPLICATED_KV_COMMANDS_H_
+#endif  // QUORATE_TESTS_PROCESSES_REPLICATED_KV_COMMANDS_H_

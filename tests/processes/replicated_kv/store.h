@@ -1,17 +1,16 @@
 // The state machine. quorate calls it on one thread, so it needs no lock.
-#ifndef QUORATE_EXAMPLES_REPLICATED_KV_STORE_H_
-#define QUORATE_EXAMPLES_REPLICATED_KV_STORE_H_
+#ifndef QUORATE_TESTS_PROCESSES_REPLICATED_KV_STORE_H_
+#define QUORATE_TESTS_PROCESSES_REPLICATED_KV_STORE_H_
 
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "quorate/persistent_map.h"
 #include "quorate/state_machine.h"
 
 namespace kv {
@@ -26,7 +25,7 @@ class Store : public quorate::StateMachine {
       std::string result = Get(words[1]);
       if (words[0] == "put" || words[0] == "append") {
         result = words[0] == "put" ? words[2] : result + words[2];
-        values_[words[1]] = std::make_shared<const std::string>(result);
+        values_[words[1]] = result;
       } else if (words[0] == "delete") {
         result.clear();
         values_.erase(words[1]);
@@ -49,7 +48,7 @@ class Store : public quorate::StateMachine {
   std::string Digest() const {
     uint64_t hash = 0xcbf29ce484222325;
     for (const auto& [key, value] : values_) {
-      for (const char byte : absl::StrCat(key, " ", value->size(), " ", *value)) {
+      for (const char byte : absl::StrCat(key, " ", value.size(), " ", value)) {
         hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
       }
     }
@@ -58,13 +57,12 @@ class Store : public quorate::StateMachine {
 
   std::string Get(const std::string& key) const {
     const auto found = values_.find(key);
-    return found == values_.end() ? "" : *found->second;
+    return found == values_.end() ? "" : found->second;
   }
 
-  // Copies the map, which is cheap because the copy shares the values. Another thread writes the copy to disk while
-  // Apply continues.
   absl::StatusOr<std::unique_ptr<quorate::SnapshotSource>> CaptureSnapshot() override {
-    return std::make_unique<Snapshot>(values_);
+    return quorate::SnapshotOf(values_,
+                               [](const std::string& key, const std::string& value) { return key + " " + value; });
   }
 
   absl::Status LoadSnapshot(quorate::SnapshotRecords& records, quorate::LogPosition /*position*/) override {
@@ -73,30 +71,14 @@ class Store : public quorate::StateMachine {
       const auto record = records.Next();
       if (!record.ok() || !record->has_value()) return record.status();
       const std::pair<std::string, std::string> entry = absl::StrSplit(**record, absl::MaxSplits(' ', 1));
-      values_[entry.first] = std::make_shared<const std::string>(entry.second);
+      values_[entry.first] = entry.second;
     }
   }
 
  private:
-  // The map is ordered, so that all members write identical snapshots.
-  using Values = std::map<std::string, std::shared_ptr<const std::string>>;
-
-  class Snapshot : public quorate::SnapshotSource {
-   public:
-    explicit Snapshot(Values values) : left_(std::move(values)) {}
-    absl::StatusOr<std::optional<std::string>> Next() override {
-      if (left_.empty()) return std::nullopt;
-      const auto entry = left_.extract(left_.begin());
-      return std::make_optional(absl::StrCat(entry.key(), " ", *entry.mapped()));
-    }
-
-   private:
-    Values left_;
-  };
-
-  Values values_;
+  quorate::PersistentMap<std::string, std::string> values_;
 };
 
 }  // namespace kv
 
-#endif  // QUORATE_EXAMPLES_REPLICATED_KV_STORE_H_
+#endif  // QUORATE_TESTS_PROCESSES_REPLICATED_KV_STORE_H_

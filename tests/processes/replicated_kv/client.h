@@ -1,6 +1,6 @@
 // A client of the service.
-#ifndef QUORATE_EXAMPLES_REPLICATED_KV_CLIENT_H_
-#define QUORATE_EXAMPLES_REPLICATED_KV_CLIENT_H_
+#ifndef QUORATE_TESTS_PROCESSES_REPLICATED_KV_CLIENT_H_
+#define QUORATE_TESTS_PROCESSES_REPLICATED_KV_CLIENT_H_
 
 #include <memory>
 #include <string>
@@ -29,4 +29,4 @@ class Client {
 
 }  // namespace kv
 
-#endif  // QUORATE_EXAMPLES_REPLICATED_KV_CLIENT_H_
+#endif  // QUORATE_TESTS_PROCESSES_REPLICATED_KV_CLIENT_H_

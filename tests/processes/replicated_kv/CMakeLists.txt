@@ -1,4 +1,4 @@
-# To build this example against an installed quorate: cmake -S . -B build -DCMAKE_PREFIX_PATH=/opt/quorate
+# tests/install also builds this folder by itself, against an installed quorate.
 if(NOT PROJECT_NAME STREQUAL "quorate")
   cmake_minimum_required(VERSION 3.25)
   project(replicated_kv LANGUAGES CXX)
@@ -10,9 +10,10 @@ add_executable(replicated_kv client.cc demonstration.cc replicated_kv.cc server.
 target_link_libraries(replicated_kv PRIVATE quorate::requests quorate::service quorate::status quorate::testing)
 if(TARGET quorate_build_flags)
   target_link_libraries(replicated_kv PRIVATE quorate_build_flags)
+  quorate_use_precompiled(replicated_kv quorate_common_headers)
 endif()
 if(QUORATE_BUILD_TESTS)
-  add_test(NAME example_replicated_kv COMMAND replicated_kv)
-  add_test(NAME example_replicated_kv_simulated COMMAND replicated_kv simulate 5)
-  quorate_timeout("example_replicated_kv;example_replicated_kv_simulated" 120)
+  add_test(NAME replicated_kv COMMAND replicated_kv)
+  add_test(NAME replicated_kv_simulated COMMAND replicated_kv simulate 5)
+  quorate_timeout("replicated_kv;replicated_kv_simulated" 120)
 endif()

@@ -1,5 +1,5 @@
-// A template for your own replicated key-value service, with one process per member. It is durable, has snapshots,
-// linearizable reads and exactly-once writes, and replaces a lost disk by itself. Begin with store.h and server.cc.
+// A replicated key-value service with one process per member, for the tests of disks, installs and upgrades. Earlier
+// releases have it as examples/replicated_kv, and their members join its quorums: keep its records and snapshots.
 #include <cstdint>
 #include <iostream>
 #include <optional>
