@@ -318,6 +318,23 @@ TEST_CASE("M-112: the time follows the majority's clocks, and never falls", "[qu
   }
 }
 
+TEST_CASE("M-112: the first record after an outage waits for the voters' clocks, but not for long",
+          "[quorum][clocks]") {
+  const bool is_answered = GENERATE(true, false);
+  AnyMemberCluster cluster;
+  cluster.Found();
+  REQUIRE(cluster.Write(2, "1").ok());
+  const absl::Time before = cluster.clock().WallNow();
+  cluster.CrashAll();
+  cluster.Pass(absl::Hours(1));
+  cluster.rules.loses_answers = true;
+  cluster.StartAll();
+  const int leader = cluster.AwaitLeader();
+  cluster.rules.loses_answers = !is_answered;
+  REQUIRE(cluster.Propose(leader, {"1"}).ok());
+  CHECK((cluster.At(leader).machine->last_time >= before + absl::Hours(1)) == is_answered);
+}
+
 TEST_CASE("A comparison names the member that differs, and those that it lacks", "[quorum]") {
   AnyMemberCluster cluster;
   cluster.Found();

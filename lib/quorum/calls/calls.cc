@@ -331,7 +331,7 @@ void Calls::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
 // the new leader.
 bool Calls::MayAppend() const {
   return context_.fault.ok() && context_.core->role() == ReplicaRole::kLeader && !context_.core->transferring() &&
-         !context_.core->holds_proposals();
+         !context_.core->holds_proposals() && (clocks_ == nullptr || !clocks_->HoldsRecords());
 }
 
 bool Calls::IsBatchDue() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <string>
+#include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "quorate/limits.h"
@@ -15,12 +16,24 @@ constexpr absl::Duration kClockReadingLasts = absl::Seconds(10);
 // The leader's own clock is more precise than a reading, which is late by the message's way.
 constexpr int64_t kOwnClockToleranceMs = 1'000;
 constexpr absl::Duration kClockRoundTripMax = absl::Seconds(5);
+constexpr int kClockRoundsAwaited = 3;
 
 }  // namespace
 
 // The idle groups of a host send nothing.
 bool VoterClocks::IsUsed() const {
   return context_.tenancy == nullptr && context_.options.may_vote && context_.dependencies.transport->carries_repairs();
+}
+
+bool VoterClocks::StampsMedian() const { return IsUsed() && context_.core->level().latest >= kAnyMemberLevel; }
+
+bool VoterClocks::KnowsMajority() const {
+  return 1 + readings_.size() >= raft::MajorityOf(context_.core->voters().size());
+}
+
+bool VoterClocks::HoldsRecords() const {
+  if (KnowsMajority() || !StampsMedian()) return false;
+  return led_epoch_ != context_.core->epoch() || context_.Now() < holds_until_;
 }
 
 bool VoterClocks::Votes(NodeId node) const {
@@ -31,12 +44,12 @@ int64_t VoterClocks::OwnMs() const { return absl::ToUnixMillis(context_.dependen
 
 int64_t VoterClocks::StampMs() const {
   const int64_t own_ms = OwnMs();
-  if (!IsUsed() || context_.core->level().latest < kAnyMemberLevel) return own_ms;
+  if (!StampsMedian()) return own_ms;
+  if (!KnowsMajority()) return 0;
   const Instant now = context_.Now();
   absl::InlinedVector<int64_t, limits::kVotersMax + 1> clocks = {own_ms};
   for (const auto& [node, reading] : readings_)
     clocks.push_back(reading.wall_ms + absl::ToInt64Milliseconds(now - reading.at));
-  if (clocks.size() < raft::MajorityOf(context_.core->voters().size())) return 0;
   // Of two middle clocks this takes the earlier, because only a time that is behind can be corrected.
   const int64_t median_ms = raft::ReachedByMajority(absl::MakeSpan(clocks), own_ms);
   return std::abs(own_ms - median_ms) <= kOwnClockToleranceMs ? own_ms : median_ms;
@@ -50,6 +63,10 @@ void VoterClocks::Ask(NodeId peer) {
 }
 
 void VoterClocks::OnTime(Instant now) {
+  if (const Epoch epoch = context_.core->epoch();
+      context_.core->role() == ReplicaRole::kLeader && std::exchange(led_epoch_, epoch) != epoch) {
+    holds_until_ = now + kClockRoundsAwaited * context_.options.timeouts.request;
+  }
   if (now < next_round_) return;
   next_round_ = now + context_.options.timeouts.request;
   std::erase_if(readings_, [&](const auto& entry) { return !Votes(entry.first); });

@@ -22,6 +22,9 @@ class VoterClocks {
 
   // Returns 0, which leaves the time where it is, until the clocks of a majority are known.
   [[nodiscard]] int64_t StampMs() const;
+  // A new leader lets its records wait for those clocks, for a limited time. The first record after an outage would
+  // otherwise have the time from before it, and the next one would end every lease that the first has renewed.
+  [[nodiscard]] bool HoldsRecords() const;
   void Ask(NodeId peer);
   void OnTime(Instant now);
   void Receive(const SideMessage& message);
@@ -33,6 +36,8 @@ class VoterClocks {
   };
 
   [[nodiscard]] bool IsUsed() const;
+  [[nodiscard]] bool StampsMedian() const;
+  [[nodiscard]] bool KnowsMajority() const;
   [[nodiscard]] bool Votes(NodeId node) const;
   [[nodiscard]] int64_t OwnMs() const;
 
@@ -41,6 +46,8 @@ class VoterClocks {
   Roll& roll_;  // reports a wrong clock
   std::map<NodeId, Reading> readings_;
   Instant next_round_;
+  Epoch led_epoch_;
+  Instant holds_until_;  // in that epoch
 };
 
 }  // namespace quorate::quorum
