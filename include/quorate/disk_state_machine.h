@@ -15,6 +15,7 @@
 #define QUORATE_DISK_STATE_MACHINE_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,10 @@ struct OpenedDatabase {
   // Whether the database has any of the application's data. It matters only without a note: such data didn't come from
   // the log, so the node refuses them unless QuorumOptions::existing_state is set, or a snapshot replaces them.
   bool has_data = false;
+  // The node takes these two from its first Open.
+  // Settings outside of the database that decide what a record does, by name. Health notes a voter that has others.
+  std::map<std::string, std::string> settings = {};
+  std::vector<std::string> warnings = {};  // for the node's log
 };
 
 // What this program brings to its database (docs/manual/second-release.md).
@@ -50,6 +55,7 @@ struct LoggedMigration {
   absl::Time time = absl::InfinitePast();  // as CommittedRecord::time
   // Leave an error here if the text or the data make it fail, and change nothing. A node never passes null.
   absl::Status* refusal = nullptr;
+  std::vector<std::string>* warnings = nullptr;  // for the node's log. A node never passes null
 };
 
 class DiskStateMachine : public StateMachine {

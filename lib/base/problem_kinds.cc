@@ -190,6 +190,8 @@ constexpr ProblemKind kOfQuorums[] = {
      "Let while_leading return when its context ends. Restart this process if it doesn't return"},
     {"releases_differ", kWarning, kNothing,
      "Run one release on all members, because two may refuse different records. Then compare the replicas."},
+    {"settings_differ", kWarning, kNothing,
+     "Give all members the same settings, and change a pragma by a migration. Then compare the replicas."},
     {"members_outdated", kWarning, kNothing,
      "Pass the present list at its next start, or call SetMembers with the wanted one."},
     {"log_unbounded", kWarning, kNothing,
@@ -234,8 +236,8 @@ constexpr NamesOnNode kNamesOnNode[] = {
 };
 // No release has reported these under another name.
 constexpr absl::string_view kSameOnNode[] = {
-    "clock_wrong", "stopping",      "replicas_copying",  "host_down",        "draining",
-    "overloaded",  "log_unbounded", "migration_blocked", "migration_failed", "releases_differ"};
+    "clock_wrong",   "stopping",          "replicas_copying", "host_down",       "draining",       "overloaded",
+    "log_unbounded", "migration_blocked", "migration_failed", "releases_differ", "settings_differ"};
 
 constexpr absl::string_view kOfOwnCopies[] = {"replica_behind", "raft_replica_failed", "raft_replica_hangs"};
 constexpr absl::string_view kSharedByNodes[] = {

@@ -37,6 +37,7 @@ struct TestRelease {
   bool works_unmigrated = false;
   const bool* has_room = nullptr;  // null: always
   std::function<void()> during_migration = {};
+  std::map<std::string, std::string> settings = {};
 };
 
 // A migration is a number, like a record. So the list of applied numbers shows what ran, and in which order.
@@ -69,7 +70,11 @@ class MigratingAdder final : public DiskStateMachine {
     return release_.has_room == nullptr || *release_.has_room ? absl::OkStatus() : absl::ResourceExhaustedError("1 MB");
   }
   absl::StatusOr<std::string> DigestForComparison() override { return absl::StrCat(adder_.sum); }
-  absl::StatusOr<OpenedDatabase> Open() override { return database_.Open(); }
+  absl::StatusOr<OpenedDatabase> Open() override {
+    absl::StatusOr<OpenedDatabase> opened = database_.Open();
+    if (opened.ok()) opened->settings = release_.settings;
+    return opened;
+  }
   absl::Status Commit(absl::string_view note) override {
     is_committed_ = true;
     return database_.Commit(note);
@@ -421,6 +426,30 @@ TEST_CASE("M-243: a member that refuses other records or migrations is found una
   cluster.Roll(usual, {3});
   CHECK(cluster.LaterSum(3) == (in_migration ? 101 : 301));
   for (const int id : {1, 2, 3}) CHECK(cluster.At(id).node->Describe().problems.empty());
+}
+
+TEST_CASE("Health names the voters whose databases have other settings", "[quorum][releases]") {
+  TestRelease usual{.migrations = {"100"}, .settings = {{"rounding", "up"}}};
+  // With so many, the one that differs can't be named.
+  const bool has_many = GENERATE(false, true);
+  for (int i = 0; has_many && i < 2000; ++i) usual.settings[absl::StrCat("function ", i)] = "registered";
+  TestRelease other = usual;
+  other.settings["rounding"] = "down";
+  ReleasesCluster cluster(usual);
+  const auto report = [&](int id) {
+    for (const auto& problem : cluster.At(id).node->Describe().problems) {
+      if (problem.kind == "settings_differ") return problem.message;
+    }
+    return std::string();
+  };
+  cluster.Roll(other, {3});
+  REQUIRE(cluster.Write(1, "1").ok());
+  for (const int id : {1, 2, 3}) CHECK(cluster.Await([&] { return !report(id).empty(); }));
+  CHECK(report(1).starts_with(has_many ? "node 1 has other settings than node 3: the checksum"
+                                       : "node 1 has other settings than node 3: rounding is up here, and down there"));
+  // A member that doesn't tell, as one of release 1.0, counts as equal.
+  cluster.Roll(GENERATE(false, true) ? usual : TestRelease{{"100"}}, {3});
+  for (const int id : {1, 2, 3}) CHECK(cluster.Await([&] { return report(id).empty(); }));
 }
 
 TEST_CASE("Under random rolls, rollbacks and power failures, each migration applies once", "[quorum][releases][slow]") {

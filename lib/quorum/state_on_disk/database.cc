@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "base/mutex.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -122,6 +123,14 @@ absl::Status Database::MakeEmpty(const std::string& folder) const {
   return removed.ok() ? files_->CreateDirectories(folder) : removed;
 }
 
+void Database::LogWarnings(const std::string& event, const std::vector<std::string>& warnings) const {
+  if (log_sink_ == nullptr || !log_sink_->Enabled(LogLevel::kWarning)) return;
+  for (const std::string& warning : warnings) {
+    log_sink_->Write(LogLevel::kWarning, "quorum",
+                     absl::StrCat(event, " cause=\"", absl::StrReplaceAll(warning, {{"\"", "'"}, {"\n", " "}}), "\""));
+  }
+}
+
 // ---- Starting ----
 
 absl::Status Database::ReadNote() {
@@ -133,6 +142,11 @@ absl::Status Database::ReadNote() {
     return absl::OkStatus();
   });
   if (!called.ok()) return called;
+  // The strand reads the program from the start on.
+  if (!std::exchange(was_opened_, true)) {
+    program_->set_settings(DatabaseSettings(opened.settings));
+    LogWarnings("event=database_warning", opened.warnings);
+  }
   has_foreign_data_ = opened.note.empty() && opened.has_data;
   note_ = {.cluster = cluster_};
   if (opened.note.empty()) return absl::OkStatus();
@@ -328,11 +342,14 @@ std::string Database::FindLackOfRoom(int32_t migration) {
   return std::string((fits.message().empty() ? called : fits).message().substr(0, limits::kPeerTextBytesMax));
 }
 
-absl::Status Database::Migrate(const LoggedMigration& migration) {
+absl::Status Database::Migrate(LoggedMigration migration) {
+  std::vector<std::string> warnings;
+  migration.warnings = &warnings;
   program_->set_running_migration(migration.number);
   absl::Status status =
       Call(absl::StrCat("migration ", migration.number), [&] { return machine_->ApplyLoggedMigration(migration); });
   program_->set_running_migration(0);
+  LogWarnings(absl::StrCat("event=migration_warning number=", migration.number), warnings);
   return status;
 }
 

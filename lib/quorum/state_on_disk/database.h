@@ -80,7 +80,7 @@ class Database {
   absl::Status Sync();
   // Why the disk is too small for that migration; empty if it fits.
   std::string FindLackOfRoom(int32_t migration);
-  absl::Status Migrate(const LoggedMigration& migration);
+  absl::Status Migrate(LoggedMigration migration);
   // Fails with kCorruption if the application reports a loss of data.
   absl::Status Probe();
   // The application makes one checkpoint at a time, so another one has to wait.
@@ -100,6 +100,7 @@ class Database {
 
   absl::Status Call(absl::string_view method, absl::FunctionRef<absl::Status()> call, Reason reason = Reason::kHalted);
   absl::Status ReadNote();
+  void LogWarnings(const std::string& event, const std::vector<std::string>& warnings) const;
   absl::Status Store(const DatabaseNote& note, std::string bytes);
   // Declares the data to be those with which a new log begins.
   absl::Status PrecedeLog(Epoch old_epoch, HistoryId backup);
@@ -124,6 +125,7 @@ class Database {
   DatabaseNote note_;  // the last one that was stored
   size_t note_bytes_ = 0;
   uint64_t checkpoints_ = 0;
+  bool was_opened_ = false;
   bool has_foreign_data_ = false;  // data without a note
   SessionResults results_;
   HistoryId history_;

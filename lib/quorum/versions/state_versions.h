@@ -17,6 +17,7 @@
 #include "quorate/batch.h"
 #include "quorate/disk_state_machine.h"
 #include "quorum/state_on_disk/database_note.h"
+#include "quorum/versions/database_settings.h"
 
 namespace quorate::quorum {
 
@@ -74,6 +75,8 @@ class OwnProgram {
   [[nodiscard]] uint64_t HashOf(int32_t count) const;
   [[nodiscard]] const std::string& release() const { return program_.release; }
   [[nodiscard]] bool works_unmigrated() const { return program_.works_unmigrated; }
+  [[nodiscard]] const DatabaseSettings& settings() const { return settings_; }
+  void set_settings(DatabaseSettings settings) { settings_ = std::move(settings); }
 
   // The migration that the apply thread is in, or 0. Any thread may ask.
   [[nodiscard]] int32_t running_migration() const { return running_migration_; }
@@ -85,6 +88,7 @@ class OwnProgram {
  private:
   int32_t host_version_;
   DatabaseProgram program_;
+  DatabaseSettings settings_;
   std::vector<uint64_t> hashes_;
   std::atomic<int32_t> running_migration_{0};
 };

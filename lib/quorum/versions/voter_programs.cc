@@ -169,6 +169,7 @@ bool VoterPrograms::Ask() {
   AppendLittleEndian(next(), &question);
   AppendLittleEndian(compare_at_.value(), &question);
   AppendLittleEndian(program_->HashOf(next()), &question);
+  AppendLittleEndian(program_->settings().hash(), &question);  // release 1.0 reads no further than the field before
   bool is_open = awaits_migration;
   for (const NodeId peer : others) {
     if (!Understands(peer)) continue;
@@ -187,6 +188,7 @@ void VoterPrograms::Respond(const SideMessage& question) {
   const Offset end(in.Take<int64_t>());
   const auto hash = in.Take<uint64_t>();
   if (!in.ok() || context_.stopping) return;
+  const auto settings_hash = in.Take<uint64_t>();  // 0 from release 1.0
   Stance stance = Stance::kLacks;
   if (program_ != nullptr && migration <= program_->migrations()) {
     stance = program_->HashOf(migration) == hash ? Stance::kHas : Stance::kDiffers;
@@ -212,6 +214,10 @@ void VoterPrograms::Respond(const SideMessage& question) {
   AppendLittleEndian(static_cast<uint8_t>(stance), &bytes);
   PutSized(program_ == nullptr ? "" : program_->release(), &bytes);
   if (stance == Stance::kLacksRoom) PutSized(rooms_[migration].lack, &bytes);
+  if (settings_hash != 0 && program_ != nullptr) {
+    const DatabaseSettings& own = program_->settings();
+    PutSized(own.hash() == settings_hash ? "" : own.bytes(), &bytes);
+  }
   link_.Answer(question.from, SideTopic::kProgram, bytes);
 }
 
@@ -233,6 +239,7 @@ void VoterPrograms::Receive(const SideMessage& message) {
   answer.stance = stance;
   answer.lack_of_room = std::string(lack);
   answer.release = std::string(release);
+  answer.other_settings = program_->settings().DifferencesFrom(in.TakeString<uint32_t>(DatabaseSettings::kBytesMax));
   has_news_ = true;
   const std::optional<uint64_t> own = RefusalsBelow(end);
   if (!own.has_value()) return;
@@ -347,7 +354,19 @@ void VoterPrograms::JudgeRefusals(const Answer& newest) {
     context_.sink->Judged(newest.compared_at, /*differs=*/true, [] {});
 }
 
+void VoterPrograms::ReportOtherSettings() {
+  std::string found;
+  for (const auto& [peer, answer] : answers_) {
+    if (answer.other_settings.empty()) continue;
+    absl::StrAppend(&found, found.empty() ? "" : ". ", "node ", context_.options.self.id.value(),
+                    " has other settings than node ", peer.value(), ": ", answer.other_settings);
+  }
+  if (found.empty()) return context_.problems.Clear("settings_differ");
+  context_.problems.Raise(MakeProblem("settings_differ", found));
+}
+
 void VoterPrograms::ReportProblems() {
+  ReportOtherSettings();
   ProblemList& problems = context_.problems;
   const int32_t self = context_.options.self.id.value();
   if (HasNextFailed()) {

@@ -54,6 +54,7 @@ class VoterPrograms {
     uint64_t refusals_hash = 0;
     bool refusals_differ = false;
     std::string lack_of_room = {};
+    std::string other_settings = {};  // in words; empty if they are equal, or the peer doesn't tell
   };
   struct Room {
     std::optional<Instant> checked_at = {};
@@ -87,6 +88,7 @@ class VoterPrograms {
   void HoldCalls();
   void JudgeRefusals(const Answer& newest);
   void ReportProblems();
+  void ReportOtherSettings();
 
   EngineContext& context_;
   PeerLinks& peers_;
