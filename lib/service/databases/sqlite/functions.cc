@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
+#include "absl/strings/str_join.h"
 #include "base/crc64.h"
 #include "service/databases/sqlite/tokens.h"
 
@@ -18,10 +20,18 @@ void RefuseSqlCall(SqlScope& scope, sqlite3_context* context, const std::string&
 }
 
 // A number stays unconverted, because the original function must see its type.
-std::string SqlArgumentText(sqlite3_value* value) {
+const char* SqlArgumentText(sqlite3_value* value) {
   const int type = sqlite3_value_type(value);
   const unsigned char* const text = type == SQLITE_TEXT || type == SQLITE_BLOB ? sqlite3_value_text(value) : nullptr;
   return text == nullptr ? "" : reinterpret_cast<const char*>(text);
+}
+
+// One thread at a time uses it, so it needs no mutex. Null without memory.
+SqliteConnection OpenScratchSqlite() {
+  sqlite3* db = nullptr;
+  const int code = sqlite3_open_v2(":memory:", &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, ClockVfsName());
+  SqliteConnection opened(db);
+  return code == SQLITE_OK ? std::move(opened) : nullptr;
 }
 
 }  // namespace
@@ -62,8 +72,8 @@ absl::Status SqlFunctions::Install() {
 }
 
 void SqlFunctions::Dispatch(sqlite3_context* context, int count, sqlite3_value** values) {
-  const auto& [owner, name, body] = *static_cast<const Replacement*>(sqlite3_user_data(context));
-  const Call call{name, context, {values, static_cast<size_t>(count)}};
+  auto& [owner, name, body, originals] = *static_cast<Replacement*>(sqlite3_user_data(context));
+  const Call call{name, context, {values, static_cast<size_t>(count)}, originals[count]};
   SqlScope* const scope = *owner->scope_;
   if (scope == nullptr || scope->kind == SqlScope::Kind::kRead) return owner->CallOriginal(call);
   if (scope->kind == SqlScope::Kind::kEarlyRecord) return owner->Forbid(*scope, call);
@@ -72,13 +82,13 @@ void SqlFunctions::Dispatch(sqlite3_context* context, int count, sqlite3_value**
 
 void SqlFunctions::CallOriginal(const Call& call) {
   if (call.name == "total_changes") return sqlite3_result_int64(call.context, sqlite3_total_changes64(db_));
-  if (plain_ == nullptr) plain_ = OpenSqlite(":memory:").value_or(nullptr);
+  if (plain_ == nullptr) plain_ = OpenScratchSqlite();
   if (plain_ == nullptr) return sqlite3_result_error_nomem(call.context);
-  std::string text = absl::StrCat("SELECT ", call.name, "(");
-  for (size_t i = 0; i < call.arguments.size(); ++i) text += i == 0 ? "?" : ",?";
-  text += ')';
-  SqliteStatement& kept = originals_[text];
-  if (kept == nullptr) kept = PrepareSqlite(plain_.get(), text.c_str());
+  SqliteStatement& kept = call.original;
+  if (kept == nullptr) {
+    const std::vector<std::string> marks(call.arguments.size(), "?");
+    kept = PrepareSqlite(plain_.get(), absl::StrCat("SELECT ", call.name, "(", absl::StrJoin(marks, ","), ")").c_str());
+  }
   bool is_bound = kept != nullptr;
   int index = 0;
   for (sqlite3_value* const argument : call.arguments) {
@@ -117,10 +127,8 @@ void SqlFunctions::Draw(SqlScope& scope, const Call& call) {
 }
 
 void SqlFunctions::ComputeDate(SqlScope& scope, const Call& call) {
-  std::vector<std::string> texts;
   for (sqlite3_value* const argument : call.arguments) {
-    texts.push_back(SqlArgumentText(argument));
-    if (!IsSqlWord(texts.back().c_str(), {"localtime", "utc"})) continue;
+    if (!IsSqlWord(SqlArgumentText(argument), {"localtime", "utc"})) continue;
     return RefuseSqlCall(scope, call.context, "the modifiers 'localtime' and 'utc' depend on a member's time zone");
   }
   scope.clock->was_read = false;
@@ -128,6 +136,9 @@ void SqlFunctions::ComputeDate(SqlScope& scope, const Call& call) {
   if (!scope.clock->was_read) return;
   if (scope.changes_schema || !stored_calls_.has_value()) scope.fault.Update(ReadStoredCalls());
   if (!scope.fault.ok()) return sqlite3_result_error_code(call.context, SQLITE_IOERR);
+  if (stored_calls_->empty()) return;
+  std::vector<std::string> texts;
+  for (sqlite3_value* const argument : call.arguments) texts.emplace_back(SqlArgumentText(argument));
   for (const StoredDateCall& stored : *stored_calls_) {
     if (!stored.Fits(call.name, texts)) continue;
     return RefuseSqlCall(scope, call.context,

@@ -37,12 +37,14 @@ class SqlFunctions {
     const std::string& name;
     sqlite3_context* context;
     absl::Span<sqlite3_value*> arguments;
+    SqliteStatement& original;  // null until its first use
   };
   using Body = void (SqlFunctions::*)(SqlScope&, const Call&);
   struct Replacement {
     SqlFunctions* owner;
     std::string name;
     Body body;
+    std::map<int, SqliteStatement> originals = {};  // on `plain_`, by the number of arguments
   };
 
   static void Dispatch(sqlite3_context* context, int count, sqlite3_value** values);
@@ -54,10 +56,9 @@ class SqlFunctions {
 
   sqlite3* const db_;
   SqlScope* const* const scope_;
+  SqliteConnection plain_;  // opened at its first use
   std::list<Replacement> replacements_;
   std::optional<std::vector<StoredDateCall>> stored_calls_;
-  SqliteConnection plain_;                            // opened at its first use
-  std::map<std::string, SqliteStatement> originals_;  // on `plain_`, by their text
 };
 
 }  // namespace quorate::databases
