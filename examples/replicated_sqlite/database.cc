@@ -4,9 +4,12 @@
 
 namespace sql {
 
-// Your own service lists its tables here, and adds a migration for each later change.
+// Your own service lists its tables here, and adds a migration for each later change. It needs no second
+// one for the rules: this program has it because its first release had only the first rules.
 Database::Database(const std::string& directory)
-    : SqliteStateMachine({.directory = directory, .migrations = {"-- The clients create their own tables."}}) {}
+    : SqliteStateMachine({.directory = directory,
+                          .migrations = {"-- The clients create their own tables.", "-- The second rules begin."},
+                          .rules_2_from = 2}) {}
 
 absl::StatusOr<std::string> Database::Query(const std::string& text) {
   const absl::StatusOr<quorate::SqlRows> rows = RunClientSql(text);

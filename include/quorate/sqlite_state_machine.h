@@ -37,8 +37,8 @@ struct sqlite3;
 
 namespace quorate {
 
-// All but `directory`, `migration_room_factor` and the views' limits decide what a record does, so the members must
-// agree on them.
+// All but `directory`, `migration_room_factor`, `baseline` and the views' limits decide what a record does, so the
+// members must agree on them.
 struct SqliteOptions {
   // Each member needs its own. The database is the file "database.sqlite" in it, whose tables "quorate_note" and
   // "quorate_migrations" are the library's.
@@ -48,6 +48,7 @@ struct SqliteOptions {
   // Each has any number of statements, and runs as one transaction. Add to the end, and edit only one that has failed.
   std::vector<std::string> migrations = {};
   // Registers functions and collations, and sets pragmas. It runs on a new connection, before your other SQL.
+  // Health names members whose settings differ. To change a pragma that decides what a record does, use a migration.
   // Views have further, read-only connections. Functions run on those at the same time, and on other threads.
   std::function<absl::Status(sqlite3* db)> set_up = {};
   // Foreign keys are checked and enforced from the migration with this number on. INT32_MAX: never. The earlier ones
@@ -61,6 +62,13 @@ struct SqliteOptions {
   int32_t views_max = 64;
   // All views are revoked when the write-ahead log has grown by so many bytes since the last moment without one.
   uint64_t view_wal_bytes_max = uint64_t{256} << 20;
+  // The second set of rules (docs/manual/sqlite.md) holds from the migration with this number on, which needs release
+  // 1.1 on all members. Give a new program 1, and a released one the number of its next migration. Those migrations say
+  // so in their logged text, as for `foreign_keys_from`.
+  int32_t rules_2_from = INT32_MAX;
+  // For QuorumOptions::existing_state: the existing data have had so many of `migrations`, which then don't run. It
+  // does nothing to an empty database, or to one that a member has used.
+  int32_t baseline = 0;
 };
 
 class SqliteStateMachine : public DiskStateMachine {
@@ -97,7 +105,8 @@ class SqliteStateMachine : public DiskStateMachine {
   // The schema's number. While a new release is rolled out, it is below the number of that release's migrations.
   [[nodiscard]] int32_t applied_migrations() const;
   // The connection, for SQLite's own API. It stays the same from the first Open on. Leave its commit hook alone, and in
-  // a program with migrations also its authorizer, update hook and progress handler.
+  // a program with migrations also its authorizer, update hook and progress handler. If you want extended result
+  // codes, turn them on in `set_up` or Open.
   [[nodiscard]] sqlite3* db() const;
 
   absl::StatusOr<OpenedDatabase> Open() override;
@@ -117,7 +126,8 @@ class SqliteStateMachine : public DiskStateMachine {
  protected:
   // As StateMachine::Apply, for one record. Its transaction is shared with other records. In a program with migrations,
   // an error in `*record.refusal` rolls the record back. Keep all state in the database then: a record can be refused
-  // after this call, and the call is repeated if a later record ends the transaction, as INSERT OR ROLLBACK does.
+  // after this call, and the call is repeated if a later record ends the transaction, as INSERT OR ROLLBACK does, or
+  // if this one ends close to `client_steps_max`.
   // Before the first migration, your own SQL must not end it.
   virtual absl::Status ApplyRecord(const CommittedRecord& record) = 0;
   // Opens that transaction, unless it is open. A LoadSnapshot calls this first.
@@ -128,6 +138,8 @@ class SqliteStateMachine : public DiskStateMachine {
 
  private:
   struct SqliteParts;
+
+  absl::Status ConnectSqlite();
 
   const SqliteOptions sqlite_options_;
   const std::unique_ptr<databases::SqliteViews> sqlite_views_;

@@ -12,6 +12,7 @@
 #include "service/databases/sqlite/migrations.h"
 #include "service/databases/sqlite/permissions.h"
 #include "service/databases/sqlite/runner.h"
+#include "service/databases/sqlite/settings.h"
 #include "service/databases/sqlite/tokens.h"
 #include "service/databases/sqlite/transaction.h"
 #include "service/databases/sqlite/views.h"
@@ -24,10 +25,28 @@ absl::Status SqliteIsClosed() { return absl::InternalError("SQLite: the database
 SqliteOptions CompleteSqliteOptions(SqliteOptions options) {
   options.directory = PosixFileSystem()->AbsolutePath(options.directory).value_or(options.directory);
   int32_t number = 0;
-  for (std::string& text : options.migrations) {
-    if (++number < options.foreign_keys_from) text = absl::StrCat(databases::kWithoutForeignKeys, text);
-  }
+  for (std::string& text : options.migrations) text = databases::MarkedMigration(options, ++number, text);
   return options;
+}
+
+// Fills in the settings and the warnings. A released program may have got along with a pragma, and so still starts.
+absl::Status InspectSqliteSetUp(sqlite3* db, const SqliteOptions& options, OpenedDatabase* opened) {
+  const bool has_rules_2 = options.rules_2_from <= std::ssize(options.migrations);
+  for (databases::BreakingPragma& pragma : databases::FindBreakingPragmas(db)) {
+    if (pragma.is_fatal || has_rules_2) return absl::InvalidArgumentError(pragma.message);
+    opened->warnings.push_back(std::move(pragma.message));
+  }
+  if (options.migrations.empty()) {
+    opened->warnings.emplace_back(
+        "SQLite: this program has no migrations, so nothing guards its records: one that fails keeps its earlier "
+        "statements, an error that ApplyRecord returns halts every member, and SQL sees each member's own clock and "
+        "random numbers. Add a first migration, which may be empty (docs/manual/upgrade.md)");
+  }
+  auto settings = databases::DescribeSqlSettings(db);
+  if (!settings.ok()) return settings.status();
+  opened->settings = *std::move(settings);
+  opened->settings["client_steps_max"] = absl::StrCat(options.client_steps_max);
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -59,6 +78,8 @@ struct SqliteStateMachine::SqliteParts {
   databases::FirstSchema first_schema;
   databases::SqliteMigrations migrations;
   databases::MigrationRoom room;
+  OpenedDatabase from_set_up;           // only the settings and the warnings
+  std::atomic<bool> is_db_lent{false};  // the application may keep the connection
 };
 
 SqliteStateMachine::SqliteStateMachine(SqliteOptions options)
@@ -67,7 +88,11 @@ SqliteStateMachine::SqliteStateMachine(SqliteOptions options)
 
 SqliteStateMachine::~SqliteStateMachine() { sqlite_views_->Close(databases::ViewWasClosed()); }
 
-sqlite3* SqliteStateMachine::db() const { return sqlite_ == nullptr ? nullptr : sqlite_->files->db(); }
+sqlite3* SqliteStateMachine::db() const {
+  if (sqlite_ == nullptr) return nullptr;
+  sqlite_->is_db_lent = true;
+  return sqlite_->files->db();
+}
 
 int32_t SqliteStateMachine::applied_migrations() const {
   return sqlite_ == nullptr ? 0 : sqlite_->migrations.applied();
@@ -143,21 +168,30 @@ void SqliteStateMachine::RevokeDatabaseViews(const absl::Status& cause) { sqlite
 
 DatabaseProgram SqliteStateMachine::DescribeDatabaseProgram() const {
   const std::vector<std::string>& texts = sqlite_options_.migrations;
-  const bool begins_empty = texts.empty() || databases::FirstSqlToken(texts[0].c_str()).empty();
+  const bool begins_empty =
+      texts.empty() || databases::FirstSqlToken(databases::MigrationText(texts[0]).sql.c_str()).empty();
   return {.migrations = texts,
           .release = absl::StrCat("SQLite ", sqlite3_libversion()),
           .works_unmigrated = begins_empty || !sqlite_options_.schema.empty()};
 }
 
-absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
-  if (sqlite_ == nullptr) {
-    auto files = databases::SqliteFiles::Open(sqlite_options_.directory);
-    if (!files.ok()) return files.status();
-    auto parts = std::make_unique<SqliteParts>(*std::move(files), &sqlite_options_,
-                                               [this](const CommittedRecord& record) { return ApplyRecord(record); });
-    if (absl::Status set = parts->first_schema.SetUp(); !set.ok()) return set;
-    sqlite_ = std::move(parts);
+absl::Status SqliteStateMachine::ConnectSqlite() {
+  if (sqlite_options_.baseline < 0 || sqlite_options_.baseline > std::ssize(sqlite_options_.migrations)) {
+    return absl::InvalidArgumentError("SQLite: SqliteOptions::baseline must be from 0 to the number of migrations");
   }
+  auto files = databases::SqliteFiles::Open(sqlite_options_.directory);
+  if (!files.ok()) return files.status();
+  auto parts = std::make_unique<SqliteParts>(*std::move(files), &sqlite_options_,
+                                             [this](const CommittedRecord& record) { return ApplyRecord(record); });
+  absl::Status status = parts->first_schema.SetUp();
+  if (status.ok()) status = InspectSqliteSetUp(parts->files->db(), sqlite_options_, &parts->from_set_up);
+  if (status.ok()) sqlite_ = std::move(parts);
+  return status;
+}
+
+absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
+  if (absl::Status connected = sqlite_ == nullptr ? ConnectSqlite() : absl::OkStatus(); !connected.ok())
+    return connected;
   sqlite_->files->ExpectPragmas();
   sqlite_->runner.codes().ExpectChoice(true);
   sqlite_->room.Release();
@@ -169,7 +203,17 @@ absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
   if (!note.ok()) return note.status();
   const absl::StatusOr<bool> has_data = sqlite_->first_schema.HasData();
   if (!has_data.ok()) return has_data.status();
-  return OpenedDatabase{.note = note->empty() ? "" : note->front()[0], .has_data = *has_data};
+  if (note->empty() && *has_data) status = sqlite_->migrations.AdoptExistingData();
+  if (!status.ok()) return status;
+  OpenedDatabase opened = sqlite_->from_set_up;
+  opened.note = note->empty() ? "" : note->front()[0];
+  opened.has_data = *has_data;
+  if (applied_migrations() > 0 && sqlite_->transaction.HasUsedUpCounter().value_or(false)) {
+    opened.warnings.emplace_back(
+        "SQLite: an AUTOINCREMENT counter in sqlite_sequence is used up. Its table will go on after its largest "
+        "rowid, and may so reuse the ids of deleted rows, unless a migration sets the counter first");
+  }
+  return opened;
 }
 
 absl::Status SqliteStateMachine::Apply(absl::Span<const CommittedRecord> records) {
@@ -195,7 +239,9 @@ absl::Status SqliteStateMachine::Commit(absl::string_view note) {
   if (sqlite_ == nullptr) return SqliteIsClosed();
   absl::Status status = sqlite_->transaction.Begin();
   if (status.ok()) status = sqlite_->first_schema.Remember();
+  if (status.ok()) status = sqlite_->migrations.BeforeCommit();
   if (status.ok()) status = sqlite_->transaction.Commit(note);
+  if (status.ok()) status = sqlite_->migrations.AfterCommit();
   sqlite_->runner.codes().ExpectChoice(false);
   if (status.ok()) sqlite_views_->LimitLog(*sqlite_->files);
   sqlite_->room.Committed(applied_migrations());
@@ -212,8 +258,17 @@ void SqliteStateMachine::Checkpoint(const std::string& directory, Done done) {
 absl::Status SqliteStateMachine::Install(const std::string& directory) {
   if (sqlite_ == nullptr) return SqliteIsClosed();
   sqlite_views_->Close(databases::ViewWasReplaced());
-  const absl::Status ended = sqlite_->transaction.RollBack();
-  return ended.ok() ? sqlite_->files->Install(directory, [this] { sqlite_views_->AwaitClosed(); }) : ended;
+  absl::Status status = sqlite_->transaction.RollBack();
+  if (status.ok()) status = sqlite_->files->Install(directory, [this] { sqlite_views_->AwaitClosed(); });
+  if (!status.ok() || !sqlite_->files->needs_new_connection()) return status;
+  if (sqlite_->is_db_lent) {
+    return absl::FailedPreconditionError(
+        "SQLite: the quorum's database has another text encoding, which needs a new connection, and this program may "
+        "have kept db(). The copy is installed: start this member again");
+  }
+  sqlite_.reset();
+  status = ConnectSqlite();
+  return status.ok() ? Sync() : status;
 }
 
 absl::Status SqliteStateMachine::ProbeDatabaseFiles() {
@@ -225,7 +280,7 @@ absl::Status SqliteStateMachine::ProbeDatabaseFiles() {
 absl::StatusOr<std::string> SqliteStateMachine::DigestForComparison() {
   if (sqlite_ == nullptr) return SqliteIsClosed();
   sqlite_->runner.codes().Begin();
-  absl::StatusOr<std::string> digest = databases::DigestSqlite(db());
+  absl::StatusOr<std::string> digest = databases::DigestSqlite(sqlite_->files->db());
   sqlite_->runner.codes().End();
   if (!digest.ok()) sqlite_->files->NoticeDamage();
   return digest;

@@ -1,5 +1,6 @@
 // Applies random SQL to replicas that differ in batching, restarts, installs, reads, time zone and clock. Their results
-// and digests must be equal, and none may halt.
+// and digests must be equal, and none may halt or count as damaged. With an odd seed, the second rules begin at
+// migration 2.
 //
 // QUORATE_SQL_SEEDS=FIRST..LAST chooses the seeds. QUORATE_SQL_TRACE=FILE gets the results, to compare two releases of
 // SQLite.
@@ -12,13 +13,19 @@
 #include <optional>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_replace.h"
 #include "base/xoshiro.h"
 #include "service/databases/sql_replica.h"
 
 namespace quorate::databases_test {
 namespace {
 
-SqlTexts PropertyMigrations() {
+SqlTexts PropertyMigrations(bool has_rules_2) {
+  const std::string rewind = "DELETE FROM sqlite_sequence WHERE seq = 9223372036854775807;";
+  const std::string newer = !has_rules_2 ? "" : R"(
+      PRAGMA recursive_triggers = ON; CREATE TEMP TABLE copy (id INTEGER PRIMARY KEY AUTOINCREMENT, a);
+      INSERT INTO copy (a) SELECT a FROM docs; DROP TABLE copy;)";
   return {R"(
       CREATE TABLE parent (id INTEGER PRIMARY KEY, a UNIQUE, b DEFAULT CURRENT_TIMESTAMP);
       CREATE TABLE child (a REFERENCES parent ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED, b DEFAULT (random()));
@@ -28,17 +35,50 @@ SqlTexts PropertyMigrations() {
       CREATE INDEX by_key ON docs (json_extract(b, '$.k'));
       CREATE VIRTUAL TABLE words USING fts5 (a, b);
       CREATE VIRTUAL TABLE boxes USING rtree (id, a, b);
+      CREATE TABLE notes (id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE, b);
+      CREATE VIRTUAL TABLE search USING fts5 (a, b, content = notes, content_rowid = id);
+      CREATE TRIGGER noted AFTER INSERT ON notes BEGIN
+        INSERT INTO search (rowid, a, b) VALUES (new.id, new.a, new.b); END;
+      CREATE TRIGGER unnoted AFTER DELETE ON notes BEGIN
+        INSERT INTO search (search, rowid, a, b) VALUES ('delete', old.id, old.a, old.b); END;
+      CREATE TRIGGER boxed AFTER INSERT ON docs BEGIN INSERT INTO boxes (a, b) VALUES (1, length(new.a)); END;
       CREATE TRIGGER audit AFTER UPDATE ON child BEGIN INSERT INTO events (a, b) VALUES (changes(), random()); END)",
-          R"(
+          rewind + newer + R"(
       CREATE TABLE next (id INTEGER PRIMARY KEY, a UNIQUE, b DEFAULT (datetime('now', '+1 day')), c);
       INSERT INTO next SELECT id, a, b, random() FROM parent; DROP TABLE parent; ALTER TABLE next RENAME TO parent)",
-          "ANALYZE; INSERT INTO events (a) VALUES (julianday())"};
+          rewind + "ANALYZE; UPDATE events SET b = julianday()"};
 }
 
 // "$x" stands for a random one of the rule x.
 std::string DrawSql(absl::string_view pattern, Random& random) {
   static const std::map<char, std::vector<const char*>> rules = {
-      {'r', {"$s", "$s", "$s;;$s", "$w;;$s;;$s", "client:$s", "client:$w; $s", "client:$w;$l"}},
+      {'r',
+       {"$s", "$s", "$s;;$s", "$w;;$s;;$s", "client:$s", "client:$w; $s", "client:$w;$l", "$y", "$y;;$s",
+        "client:$y; $z"}},
+      // Virtual tables, and the ends of the integers.
+      {'y',
+       {"INSERT $o INTO notes (a, b) VALUES ($n, $n)", "REPLACE INTO notes VALUES ($n, $n, '$n $n')",
+        "INSERT INTO notes VALUES ($i, $n, $n) ON CONFLICT (a) DO UPDATE SET b = $n", "DELETE FROM notes WHERE a = $n",
+        "DELETE FROM $t WHERE rowid > 9999;;DELETE FROM sqlite_sequence",
+        "INSERT OR IGNORE INTO events VALUES ($i, 3, 0)", "INSERT $o INTO $t (rowid, a, b) VALUES ($i, $n, $i)",
+        "INSERT INTO words VALUES ('$n $n', $n), ($n, '$n $n $n')", "$k", "$k", "$k",
+        "INSERT INTO events (b) SELECT rowid FROM search('$n') ORDER BY rank",
+        "INSERT INTO words (words, rank) VALUES ('rank', 'bm25($n, 0.$n)');;$k;;SELECT json($v)",
+        "SAVEPOINT mine;;INSERT INTO search (search, rank) VALUES ('rank', 'bm25(0.$n, $n)');;ROLLBACK TO mine",
+        "INSERT INTO words (words, rank) VALUES ($g, $n + 1)", "INSERT INTO search (search) VALUES ($h)",
+        "UPDATE boxes SET b = b + $n WHERE a < $i",
+        "DELETE FROM boxes WHERE id IN (SELECT id FROM boxes WHERE b > $n)"}},
+      {'k',
+       {"SELECT rowid, round(rank, 9) FROM words('$n') ORDER BY rank LIMIT 3",
+        "SELECT rowid, round(rank, 9) FROM search('$n OR $n') ORDER BY rank LIMIT 3", "SELECT * FROM search('$n')",
+        "SELECT count(*) FROM boxes WHERE a <= $n AND b >= $n"}},
+      {'g', {"'automerge'", "'crisismerge'", "'merge'"}},
+      {'h', {"'rebuild'", "'optimize'", "'integrity-check'", "'delete-all'"}},
+      {'i', {"9223372036854775807", "9223372036854775807", "9223372036854775806", "(-9223372036854775807 - 1)", "-1"}},
+      // The first replica sets EDGE so that the record just fits within the step limit, or just doesn't.
+      {'z',
+       {"$w", "$k", "$k",
+        "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < EDGE) SELECT count(*) FROM n"}},
       {'s', {"$w", "$w", "$w", "$w", "$w", "$q", "$q", "$q", "$d", "$d", "$x"}},
       {'w',
        {"INSERT $o INTO $t (a, b) VALUES ($e, $e)", "INSERT $o INTO $t (a) VALUES ($n), ($e)",
@@ -145,8 +185,12 @@ class SqlLogRun {
   static constexpr int64_t kRecords = 400;
   static constexpr int64_t kRecordsPerMigration = 80;
 
-  SqlLogRun(const SqlTexts& log, const SqlHabits& habits, uint64_t seed)
-      : log_(log), habits_(habits), surroundings_(habits.zone, habits.days_ahead), random_(seed) {}
+  SqlLogRun(SqlTexts& log, bool has_rules_2, const SqlHabits& habits, uint64_t seed)
+      : log_(log),
+        has_rules_2_(has_rules_2),
+        habits_(habits),
+        surroundings_(habits.zone, habits.days_ahead),
+        random_(seed) {}
 
   // Each record's result, and then the digest.
   SqlTexts Run() {
@@ -159,20 +203,35 @@ class SqlLogRun {
       }
       const int64_t room = kRecordsPerMigration - begin % kRecordsPerMigration;
       const int64_t count = std::min(room, 1 + static_cast<int64_t>(random_.Below(habits_.batch_max)));
+      if (absl::StrContains(log_[begin], "EDGE")) FindEdge(log_[begin]);
       Note(begin, replica_->ApplyAll({log_.begin() + begin, log_.begin() + begin + count}));
       if (habits_.batch_max == 1 || random_.Below(3) != 0) Commit();
       if (random_.Below(100) < habits_.upset_percent) Upset();
+      REQUIRE(replica_->ProbeDatabaseFiles() == absl::OkStatus());
     }
     Commit();
+    // Newer releases of SQLite check this index too, and the records have let it get out of step.
+    results_.push_back(replica_->Digest());
+    REQUIRE(replica_->Write("INSERT INTO search (search) VALUES ('rebuild')") == "");
     sqlite3_exec(replica_->db(), "PRAGMA ignore_check_constraints = ON", nullptr, nullptr, nullptr);
     CHECK(replica_->Read("PRAGMA integrity_check;;PRAGMA foreign_key_check") == "ok");
     CHECK(replica_->applied_migrations() == 3);
-    results_.push_back(replica_->Digest());
     return results_;
   }
 
  private:
   void Commit() { REQUIRE(replica_->Conclude("") == ""); }
+
+  // Each trial ends in a mistake, and so changes nothing.
+  void FindEdge(std::string& text) {
+    const auto with = [&](int rows) { return absl::StrReplaceAll(text, {{"EDGE", std::to_string(rows)}}); };
+    int most = 0;
+    for (int step = 8192; step > 0; step /= 2) {
+      if (absl::StrContains(replica_->ApplyAll({with(most + step) + "; trial"})[0], "trial")) most += step;
+      --replica_->next;
+    }
+    text = with(most + static_cast<int>(random_.Below(2)));
+  }
 
   // Every other one fails, after some random SQL.
   std::string Migrate() {
@@ -180,7 +239,8 @@ class SqlLogRun {
     const int32_t number = replica_->applied_migrations() + 1;
     if (replica_->next / kRecordsPerMigration % 2 == 0) return replica_->Migrate(number);
     return replica_->Migrate(
-        number, absl::StrCat("ANALYZE;", absl::StripPrefix(log_[replica_->next], "client:").substr(0, 60), "; fail"));
+        number, absl::StrCat(has_rules_2_ ? "SELECT quorate_rules_2_from(); PRAGMA reverse_unordered_selects = 1;" : "",
+                             "ANALYZE;", absl::StripPrefix(log_[replica_->next], "client:").substr(0, 60), "; fail"));
   }
 
   void Note(int64_t offset, const SqlTexts& results) {
@@ -198,8 +258,10 @@ class SqlLogRun {
   }
 
   void Restart() {
-    replica_ = std::make_unique<SqlReplica>(SqliteOptions{
-        .directory = root_ / std::to_string(disks_), .migrations = PropertyMigrations(), .client_steps_max = 100'000});
+    replica_ = std::make_unique<SqlReplica>(SqliteOptions{.directory = root_ / std::to_string(disks_),
+                                                          .migrations = PropertyMigrations(has_rules_2_),
+                                                          .client_steps_max = 100'000,
+                                                          .rules_2_from = has_rules_2_ ? 2 : INT32_MAX});
     replica_->handles_errors = true;
     Reopen();
   }
@@ -208,7 +270,8 @@ class SqlLogRun {
     const uint64_t kind = random_.Below(10);
     if (kind < 3) return Restart();
     Commit();
-    for (const char* read : {"$q", "$w", "client:$s", "client:$x"}) replica_->Read(DrawSql(read, random_));
+    for (const char* read : {"$q", "$w", "$y", "client:$k", "client:$s", "client:$x"})
+      replica_->Read(DrawSql(read, random_));
     if (kind > 4) return;
     const testing::TempDir copy;
     REQUIRE(AwaitCheckpoint(*replica_, copy.path()).ok());
@@ -220,7 +283,8 @@ class SqlLogRun {
     Reopen();
   }
 
-  const SqlTexts& log_;
+  SqlTexts& log_;
+  const bool has_rules_2_;
   const SqlHabits habits_;
   const SqlSurroundings surroundings_;
   const testing::TempDir root_;
@@ -242,7 +306,7 @@ TEST_CASE("Random SQL gives equal results and digests on unlike replicas") {
     SqlTexts log;
     while (std::ssize(log) < SqlLogRun::kRecords) log.push_back(DrawSql("$r", random));
     log.emplace_back("the digest");
-    const SqlTexts expected = SqlLogRun(log, {"UTC0", 0, 1, 0}, random.Next()).Run();
+    const SqlTexts expected = SqlLogRun(log, seed % 2 == 1, {"UTC0", 0, 1, 0}, random.Next()).Run();
     int refused = 0, applied = 0;
     for (size_t i = 0; i < log.size(); ++i) {
       trace << seed << " " << i << " " << log[i] << " => " << absl::CHexEscape(expected[i]) << "\n";
@@ -251,7 +315,7 @@ TEST_CASE("Random SQL gives equal results and digests on unlike replicas") {
     }
     CHECK(std::min(refused, applied) > SqlLogRun::kRecords / 5);
     for (const SqlHabits& habits : {SqlHabits{"EAST-9", 400, 60, 10}, SqlHabits{"WEST7", -9000, 6, 40}}) {
-      const SqlTexts results = SqlLogRun(log, habits, random.Next()).Run();
+      const SqlTexts results = SqlLogRun(log, seed % 2 == 1, habits, random.Next()).Run();
       for (size_t i = 0; i < log.size(); ++i) {
         INFO(habits.zone << ", " << i << ": " << log[i]);
         REQUIRE(results[i] == expected[i]);

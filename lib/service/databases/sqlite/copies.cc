@@ -56,12 +56,19 @@ absl::Status CopySqlite(sqlite3* from, sqlite3* to) {
   return code == SQLITE_DONE ? absl::OkStatus() : absl::InternalError(absl::StrCat("SQLite: ", sqlite3_errstr(code)));
 }
 
+bool HasOtherEncoding(sqlite3* db, sqlite3* other) {
+  const auto encoding = [](sqlite3* of) { return QuerySqlite(of, "PRAGMA encoding").value_or(SqlRows()); };
+  return encoding(db) != encoding(other);
+}
+
 absl::Status ReplaceSqlite(sqlite3* from, sqlite3* to) {
-  if (SqlitePageBytes(from) == SqlitePageBytes(to)) return CopySqlite(from, to);
+  const bool changes_encoding = HasOtherEncoding(from, to);
+  if (!changes_encoding && SqlitePageBytes(from) == SqlitePageBytes(to)) return CopySqlite(from, to);
   // The page size can't change in WAL mode, so the copy goes through a rollback journal. No other connection may be
   // open.
   absl::Status status = ExecSqlite(to, "PRAGMA synchronous = FULL; PRAGMA journal_mode = DELETE");
   if (status.ok()) status = CopySqlite(from, to);
+  if (status.ok() && changes_encoding) return status;  // `to` can't read the copy
   // The read creates the write-ahead log, which Sync expects.
   status.Update(ExecSqlite(to, "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; SELECT id FROM quorate_note"));
   return status;

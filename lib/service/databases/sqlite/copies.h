@@ -21,6 +21,7 @@ absl::Status CheckSqlitePages(sqlite3* db);
 absl::Status CopySqlite(sqlite3* from, sqlite3* to);
 // The same for a member's database, whose page size may differ.
 absl::Status ReplaceSqlite(sqlite3* from, sqlite3* to);
+bool HasOtherEncoding(sqlite3* db, sqlite3* other);
 
 }  // namespace quorate::databases
 

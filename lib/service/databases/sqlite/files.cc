@@ -226,7 +226,10 @@ void SqliteFiles::Checkpoint(const std::string& directory, DiskStateMachine::Don
 absl::Status SqliteFiles::Install(const std::string& directory, absl::FunctionRef<void()> await_readers) {
   const absl::StatusOr<SqliteConnection> received = OpenSqlite(directory + kSqliteFile, "SELECT id FROM quorate_note");
   if (!received.ok()) return received.status();
-  if (SqliteNumber(received->get(), "PRAGMA page_size") != SqliteNumber(db(), "PRAGMA page_size")) await_readers();
+  const bool changes_encoding = HasOtherEncoding(received->get(), db());
+  if (changes_encoding || SqliteNumber(received->get(), "PRAGMA page_size") != SqliteNumber(db(), "PRAGMA page_size")) {
+    await_readers();
+  }
   WatchLog();
   if (absl::Status copied = AllowCommits([&] { return ReplaceSqlite(received->get(), db()); }); !copied.ok()) {
     return copied;
@@ -234,7 +237,8 @@ absl::Status SqliteFiles::Install(const std::string& directory, absl::FunctionRe
   is_damaged_ = std::make_shared<std::atomic<bool>>(false);
   shrink_pages_ = ShrinkStepPages(received->get());
   should_shrink_ = false;
-  return Sync();
+  needs_new_connection_ = changes_encoding;
+  return changes_encoding ? absl::OkStatus() : Sync();
 }
 
 }  // namespace quorate::databases

@@ -48,6 +48,8 @@ class SqliteFiles {
   void Checkpoint(const std::string& directory, DiskStateMachine::Done done);
   absl::Status Install(const std::string& directory, absl::FunctionRef<void()> await_readers);
   absl::Status Probe();
+  // After Install. A connection can't change its text encoding.
+  [[nodiscard]] bool needs_new_connection() const { return needs_new_connection_; }
 
  private:
   absl::Status Lock();
@@ -66,6 +68,7 @@ class SqliteFiles {
   int64_t held_log_pages_ = 0;  // the log's length when it last couldn't be written back; 0 once it could
   int64_t shrink_pages_ = 0;    // of one step; 0: this file can't shrink
   bool should_shrink_ = false;
+  bool needs_new_connection_ = false;
   absl::Status failure_;  // of a write or a sync whose data may be lost
   std::shared_ptr<std::atomic<bool>> is_damaged_ = std::make_shared<std::atomic<bool>>(false);
   SqliteConnection db_;

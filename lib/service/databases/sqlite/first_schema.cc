@@ -38,6 +38,10 @@ absl::Status RunSchema(sqlite3* db, const std::string& schema) {
 absl::Status FirstSchema::SetUp() {
   if (options_->set_up) {
     absl::Status status = options_->set_up(db_);
+    if (!status.ok() && sqlite3_extended_errcode(db_) == SQLITE_CONSTRAINT_COMMITHOOK) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "SQLite: SqliteOptions::set_up must not write, and so can't set PRAGMA journal_mode: ", status.message()));
+    }
     // SQLite has read the stored schema without the application's functions.
     if (status.ok()) status = ExecSqlite(db_, "PRAGMA writable_schema = RESET");
     if (!status.ok()) return status;

@@ -2,9 +2,12 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "service/databases/sqlite/digest.h"
+#include "service/databases/sqlite/migration_watch.h"
 
 namespace quorate::databases {
 namespace {
@@ -17,8 +20,6 @@ bool LacksExtension(const absl::Status& refusal) {
   }
   return false;
 }
-
-bool EnforcesForeignKeys(absl::string_view text) { return !absl::StartsWith(text, kWithoutForeignKeys); }
 
 // Gives statements that use each view, and each trigger. With the parameter, also each foreign key's parent.
 constexpr char kStatementsOnAllNames[] = R"(
@@ -47,8 +48,8 @@ absl::Status SqliteMigrations::CheckProgramHas(int32_t number, absl::string_view
 }
 
 absl::Status SqliteMigrations::Load() {
-  applied_ = 0;
-  is_prepared_ = false;
+  applied_ = unstored_ = 0;
+  rules_.reset();
   absl::StatusOr<SqlRows> rows = QuerySqlite(db_, "SELECT 1 FROM sqlite_schema WHERE name = 'quorate_migrations'");
   if (rows.ok() && !rows->empty()) rows = QuerySqlite(db_, "SELECT sql FROM quorate_migrations ORDER BY number");
   if (!rows.ok()) return rows.status();
@@ -56,7 +57,47 @@ absl::Status SqliteMigrations::Load() {
     if (absl::Status known = CheckProgramHas(applied_ + 1, row[0].text()); !known.ok()) return known;
     ++applied_;
   }
+  return FollowSwitches();
+}
+
+absl::Status SqliteMigrations::FollowSwitches() {
+  return switches_.Follow(absl::MakeConstSpan(options_->migrations).first(static_cast<size_t>(applied_)));
+}
+
+// The log needn't know: the data precede it, so every other member gets a copy, and the stored texts with it.
+absl::Status SqliteMigrations::AdoptExistingData() {
+  if (applied_ > 0 || options_->baseline == 0) return absl::OkStatus();
+  applied_ = unstored_ = options_->baseline;
+  if (absl::Status switched = FollowSwitches(); !switched.ok()) return switched;
+  const MigrationText last(options_->migrations[applied_ - 1]);
+  SqlScope scope{SqlScope::Kind::kMigration};
+  CheckNames(scope, last);
+  if (scope.verdict().ok()) CheckResult(scope, last, nullptr);
+  if (!scope.fault.ok() || scope.refusal.ok()) return scope.fault;
+  return absl::FailedPreconditionError(
+      absl::StrCat(scope.refusal.message(), ", in the existing data in ", options_->directory, ". Correct them"));
+}
+
+absl::Status SqliteMigrations::Store(int32_t number, absl::string_view text) {
+  const absl::Status made =
+      ExecSqlite(db_, "CREATE TABLE IF NOT EXISTS quorate_migrations (number INTEGER PRIMARY KEY, sql TEXT)");
+  return made.ok() ? runner_->RunOwn("INSERT INTO quorate_migrations VALUES (?, ?)", {number, text}) : made;
+}
+
+absl::Status SqliteMigrations::BeforeCommit() {
+  for (; unstored_ > 0; --unstored_) {
+    if (absl::Status stored = Store(unstored_, options_->migrations[unstored_ - 1]); !stored.ok()) return stored;
+    runner_->ForgetSchema();
+  }
   return absl::OkStatus();
+}
+
+// A leftover temp.sqlite_sequence would hide the stored one until a restart. A change of this pragma empties TEMP.
+absl::Status SqliteMigrations::AfterCommit() {
+  if (!std::exchange(has_temp_leftovers_, false)) return absl::OkStatus();
+  const int64_t store = SqliteNumber(db_, "PRAGMA temp_store");
+  runner_->ForgetSchema();
+  return ExecSqlite(db_, absl::StrCat("PRAGMA temp_store = ", (store + 1) % 3, "; PRAGMA temp_store = ", store));
 }
 
 absl::Status SqliteMigrations::SwitchForeignKeys(bool on) {
@@ -68,16 +109,16 @@ absl::Status SqliteMigrations::SwitchForeignKeys(bool on) {
 
 absl::StatusOr<RecordRules> SqliteMigrations::PrepareForRecords() {
   if (applied_ == 0) return options_->migrations.empty() ? RecordRules::kNone : RecordRules::kEarly;
-  if (!is_prepared_) {
-    const bool enforces = EnforcesForeignKeys(options_->migrations[applied_ - 1]);
-    if (absl::Status switched = SwitchForeignKeys(enforces); !switched.ok()) return switched;
+  if (!rules_.has_value()) {
+    const MigrationText last(options_->migrations[applied_ - 1]);
+    if (absl::Status switched = SwitchForeignKeys(last.enforces_keys); !switched.ok()) return switched;
+    rules_ = last.has_rules_2 ? RecordRules::kSecond : RecordRules::kFirst;
   }
-  is_prepared_ = true;
-  return RecordRules::kAll;
+  return *rules_;
 }
 
 // Records rely on both facts: no foreign key is violated, and no table has used up its rowids.
-void SqliteMigrations::CheckResult(SqlScope& scope) {
+void SqliteMigrations::CheckResult(SqlScope& scope, const MigrationText& text, const std::set<std::string>* children) {
   const auto refuse_any = [&](const std::string& query, absl::string_view why) {
     if (!scope.verdict().ok()) return;
     const absl::StatusOr<SqlRows> rows = QuerySqlite(db_, query);
@@ -88,10 +129,13 @@ void SqliteMigrations::CheckResult(SqlScope& scope) {
   if (!tables.ok()) return runner_->Blame(scope);
   for (const SqliteTable& table : *tables) {
     if (table.is_virtual) continue;
-    if (EnforcesForeignKeys(scope.data)) {
+    if (text.enforces_keys) {
+      // Preparing it finds a key whose parent has lost its index, and reads no row.
       const SqliteStatement check =
           PrepareSqlite(db_, absl::StrCat("PRAGMA main.foreign_key_check(", QuotedSqlName(table.name), ")").c_str());
-      const int code = check == nullptr ? SQLITE_ERROR : sqlite3_step(check.get());
+      if (check == nullptr) return runner_->Blame(scope);
+      const bool is_affected = children == nullptr || children->contains(absl::AsciiStrToLower(table.name));
+      const int code = is_affected ? sqlite3_step(check.get()) : SQLITE_DONE;
       if (code == SQLITE_ROW) return scope.Refuse("FOREIGN KEY constraint failed in the table " + table.name);
       if (code != SQLITE_DONE) return runner_->Blame(scope);
     }
@@ -104,8 +148,8 @@ void SqliteMigrations::CheckResult(SqlScope& scope) {
 
 // SQLite lets a migration drop a table that others name. A record's statement could then not be prepared, and would
 // halt all members when it is too late for a rollback.
-void SqliteMigrations::CheckNames(SqlScope& scope) {
-  const absl::StatusOr<SqlRows> uses = QuerySqlite(db_, kStatementsOnAllNames, {EnforcesForeignKeys(scope.data)});
+void SqliteMigrations::CheckNames(SqlScope& scope, const MigrationText& text) {
+  const absl::StatusOr<SqlRows> uses = QuerySqlite(db_, kStatementsOnAllNames, {text.enforces_keys});
   if (!uses.ok()) return runner_->Blame(scope);
   for (const SqlRow& use : *uses) {
     if (PrepareSqlite(db_, use[0].text().c_str()) != nullptr) continue;
@@ -116,6 +160,30 @@ void SqliteMigrations::CheckNames(SqlScope& scope) {
   }
 }
 
+void SqliteMigrations::RunInScope(SqlScope& scope, const LoggedMigration& migration) {
+  const MigrationText text(migration.text);
+  scope.has_rules_2 = text.has_rules_2;
+  MigrationWatch watch(db_, runner_, &switches_, &scope, &text);
+  watch.Begin();
+  const auto before_step = [&](sqlite3_stmt* statement) { watch.BeforeStep(statement); };
+  if (scope.verdict().ok())
+    runner_->Within(scope, [&] {
+      runner_->RunScript(
+          text.sql, [](sqlite3_stmt*) {}, before_step);
+    });
+  // The Commit would otherwise be the first to write the changes of full-text indexes, and couldn't refuse them.
+  if (scope.verdict().ok()) runner_->FlushVirtualTables(scope);
+  if (scope.verdict().ok()) CheckNames(scope, text);
+  if (scope.verdict().ok()) watch.End();
+  // Under the earlier rules, any violated key fails a migration, also one that a record has left through db().
+  const bool were_keys_kept =
+      text.has_rules_2 && applied_ > 0 && MigrationText(options_->migrations[applied_ - 1]).enforces_keys;
+  if (scope.verdict().ok()) CheckResult(scope, text, were_keys_kept ? &watch.affected_children() : nullptr);
+  if (!scope.verdict().ok()) return;
+  has_temp_leftovers_ = watch.has_used_temp();
+  if (migration.warnings != nullptr) migration.warnings->assign(watch.warnings().begin(), watch.warnings().end());
+}
+
 absl::Status SqliteMigrations::Run(const LoggedMigration& migration) {
   // A quorum that is founded on an existing database logs its migrations again.
   if (migration.number <= applied_) return absl::OkStatus();
@@ -124,24 +192,14 @@ absl::Status SqliteMigrations::Run(const LoggedMigration& migration) {
   }
   int had_foreign_keys = 0;
   sqlite3_db_config(db_, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &had_foreign_keys);
-  is_prepared_ = false;
+  rules_.reset();
   absl::Status status = SwitchForeignKeys(false);
   if (status.ok()) status = transaction_->BeginForOthers();
-  if (status.ok()) {
-    status = ExecSqlite(db_, "CREATE TABLE IF NOT EXISTS quorate_migrations (number INTEGER PRIMARY KEY, sql TEXT)");
-  }
-  if (status.ok()) {
-    status = runner_->RunOwn("INSERT INTO quorate_migrations VALUES (?, ?)", {migration.number, migration.text});
-  }
+  if (status.ok()) status = Store(migration.number, migration.text);
   if (!status.ok()) return status;
 
   SqlScope scope{SqlScope::Kind::kMigration, migration.offset, migration.time, migration.text};
-  runner_->Within(scope, [&] { runner_->RunScript(std::string(migration.text), [](sqlite3_stmt*) {}); });
-  // The Commit would otherwise be the first to write the changes of full-text indexes, and couldn't refuse them.
-  if (scope.verdict().ok()) scope.fault = runner_->RunOwn("SAVEPOINT quorate_record");
-  if (scope.verdict().ok()) runner_->Release(scope);
-  if (scope.verdict().ok()) CheckNames(scope);
-  if (scope.verdict().ok()) CheckResult(scope);
+  RunInScope(scope, migration);
   status = scope.fault;
   // A program needn't have a migration that has failed everywhere.
   const bool is_newer = migration.number > std::ssize(options_->migrations);
@@ -150,10 +208,11 @@ absl::Status SqliteMigrations::Run(const LoggedMigration& migration) {
   }
   if (status.ok() && scope.refusal.ok()) {
     ++applied_;
-    return status;
+    return FollowSwitches();
   }
   status.Update(transaction_->RollBack());
   status.Update(runner_->ReconnectVirtualTables());
+  status.Update(FollowSwitches());
   status.Update(SwitchForeignKeys(had_foreign_keys != 0));
   if (!status.ok()) return status;
   if (migration.refusal == nullptr) return scope.refusal;

@@ -7,22 +7,30 @@
 #ifndef QUORATE_SERVICE_DATABASES_SQLITE_MIGRATIONS_H_
 #define QUORATE_SERVICE_DATABASES_SQLITE_MIGRATIONS_H_
 
+#include <optional>
+#include <set>
+#include <string>
+
 #include "quorate/sqlite_state_machine.h"
+#include "service/databases/sqlite/migration_text.h"
 #include "service/databases/sqlite/runner.h"
+#include "service/databases/sqlite/settings.h"
 #include "service/databases/sqlite/transaction.h"
 
 namespace quorate::databases {
 
-// Begins the logged text of a migration after which foreign keys aren't enforced.
-inline constexpr char kWithoutForeignKeys[] = "/* below foreign_keys_from */ ";
-
 class SqliteMigrations {
  public:
   SqliteMigrations(sqlite3* db, SqlRunner* runner, SharedTransaction* transaction, const SqliteOptions* options)
-      : db_(db), runner_(runner), transaction_(transaction), options_(options) {}
+      : db_(db), runner_(runner), transaction_(transaction), options_(options), switches_(db) {}
 
   // For each Open. Refuses a program that lacks an applied migration, or has edited one.
   absl::Status Load();
+  // After Load, for data that didn't come from a log. They count as having had SqliteOptions::baseline migrations.
+  absl::Status AdoptExistingData();
+  // For each Commit: in its transaction, and after it.
+  absl::Status BeforeCommit();
+  absl::Status AfterCommit();
   // After a success, the transaction stays open for the Commit.
   absl::Status Run(const LoggedMigration& migration);
   // For each Apply.
@@ -33,15 +41,22 @@ class SqliteMigrations {
  private:
   [[nodiscard]] absl::Status CheckProgramHas(int32_t number, absl::string_view text) const;
   absl::Status SwitchForeignKeys(bool on);
-  void CheckResult(SqlScope& scope);
-  void CheckNames(SqlScope& scope);
+  absl::Status FollowSwitches();
+  absl::Status Store(int32_t number, absl::string_view text);
+  void RunInScope(SqlScope& scope, const LoggedMigration& migration);
+  // Reads the rows of `children` for violated foreign keys, or those of all tables if it is null.
+  void CheckResult(SqlScope& scope, const MigrationText& text, const std::set<std::string>* children);
+  void CheckNames(SqlScope& scope, const MigrationText& text);
 
   sqlite3* const db_;
   SqlRunner* const runner_;
   SharedTransaction* const transaction_;
   const SqliteOptions* const options_;
+  SqlSwitches switches_;
   int32_t applied_ = 0;
-  bool is_prepared_ = false;
+  int32_t unstored_ = 0;              // of the baseline, until the first Commit
+  std::optional<RecordRules> rules_;  // nullopt until the connection is prepared for records
+  bool has_temp_leftovers_ = false;
 };
 
 }  // namespace quorate::databases

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "service/databases/sqlite/functions.h"
+#include "service/databases/sqlite/settings.h"
 #include "service/databases/sqlite/tokens.h"
 
 namespace quorate::databases {
@@ -43,6 +45,7 @@ int AuthorizePragma(SqlScope& scope, const char* name, const char* value) {
   if (scope.kind == SqlKind::kMigration && scope.keyword == "pragma") {
     // SQLite's recipe for changing a table has these. The library does their work.
     if (is_unordered || IsSqlWord(name, {"foreign_keys", "defer_foreign_keys"})) return SQLITE_IGNORE;
+    if (scope.has_rules_2 && IsSwitchablePragma(name)) return SQLITE_IGNORE;  // MigrationWatch switches it
   }
   return DenySql(scope, "PRAGMA ", name);
 }
@@ -57,7 +60,7 @@ int AuthorizeRead(SqlScope& scope, const char* table, const char* column) {
 }
 
 int AuthorizeWrite(SqlScope& scope, int action, const char* table, const char* database) {
-  if (action == SQLITE_INSERT && IsSqlWord(database, {"temp"})) return DenySql(scope, "TEMP");
+  if (action == SQLITE_INSERT && IsSqlWord(database, {"temp"}) && !scope.may_use_temp) return DenySql(scope, "TEMP");
   // An UPDATE says nothing: SQLite asks about one whenever it connects a virtual table.
   if (action != SQLITE_UPDATE && IsSqlWord(table, {"sqlite_master", "sqlite_schema"})) scope.changes_schema = true;
   // A connection reads the statistics only once, and a sequence at its end looks like a full disk. Both are looked
@@ -78,10 +81,20 @@ int AuthorizeFunction(SqlScope& scope, const char* name) {
   return is_denied ? DenySql(scope, name, "()") : SQLITE_OK;
 }
 
+void NoteTableChange(TableChanges& changes, int action, const char* first, const char* second) {
+  const auto name = [](const char* text) { return absl::AsciiStrToLower(absl::NullSafeStringView(text)); };
+  if (action == SQLITE_INSERT) changes.inserted.insert(name(first));
+  if (action == SQLITE_DELETE) changes.deleted.insert(name(first));
+  if (action == SQLITE_UPDATE) changes.updated[name(first)].insert(name(second));
+  if (action == SQLITE_DROP_TABLE) changes.dropped.insert(name(first));
+  if (action == SQLITE_ALTER_TABLE) changes.altered.insert(name(second));
+}
+
 }  // namespace
 
 int AuthorizeSql(SqlScope& scope, int action, const char* first, const char* second, const char* database) {
   const bool is_migration = scope.kind == SqlKind::kMigration;
+  if (is_migration && !IsSqlWord(database, {"temp"})) NoteTableChange(scope.changes, action, first, second);
   switch (action) {
     case SQLITE_READ:
       return AuthorizeRead(scope, first, second);

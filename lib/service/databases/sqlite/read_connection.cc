@@ -9,6 +9,7 @@
 #include "service/databases/sqlite/errors.h"
 #include "service/databases/sqlite/permissions.h"
 #include "service/databases/sqlite/runner.h"
+#include "service/databases/sqlite/settings.h"
 #include "service/databases/sqlite/tokens.h"
 
 namespace quorate::databases {
@@ -22,7 +23,8 @@ bool ShowsSqliteDamage(sqlite3* db) { return CauseOfSqlError(sqlite3_extended_er
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ReadConnection>> ReadConnection::Open(const SqliteOptions& options) {
+absl::StatusOr<std::unique_ptr<ReadConnection>> ReadConnection::Open(const SqliteOptions& options,
+                                                                     int32_t applied_migrations) {
   const std::string path = options.directory + kSqliteFile;
   auto connection = std::make_unique<ReadConnection>();
   sqlite3* db = nullptr;
@@ -36,6 +38,8 @@ absl::StatusOr<std::unique_ptr<ReadConnection>> ReadConnection::Open(const Sqlit
   if (options.set_up) {
     if (absl::Status set = options.set_up(db); !set.ok()) return set;
   }
+  const auto applied = absl::MakeConstSpan(options.migrations).first(static_cast<size_t>(applied_migrations));
+  if (absl::Status switched = SqlSwitches(db).Follow(applied); !switched.ok()) return switched;
   connection->client_steps_max_ = options.client_steps_max;
   connection->InstallRules();
   return connection;

@@ -21,7 +21,7 @@ namespace quorate::databases {
 class ReadConnection {
  public:
   // Calls `options.set_up`.
-  static absl::StatusOr<std::unique_ptr<ReadConnection>> Open(const SqliteOptions& options);
+  static absl::StatusOr<std::unique_ptr<ReadConnection>> Open(const SqliteOptions& options, int32_t applied_migrations);
 
   [[nodiscard]] sqlite3* db() const { return db_.get(); }
 

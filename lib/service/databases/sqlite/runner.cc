@@ -198,7 +198,7 @@ absl::Status SqlRunner::RunOne(const std::string& text, Bind bind, OnRow on_row)
   return absl::InvalidArgumentError("SQLite: Execute must not begin a transaction; a read sees one state without it");
 }
 
-void SqlRunner::RunScript(const std::string& text, OnRow on_row) {
+void SqlRunner::RunScript(const std::string& text, OnRow on_row, OnRow before_step) {
   SqlScope& scope = *scope_;
   StepLimit limit(db_, &scope, scope.is_from_client ? client_steps_max_ : 0);
   const std::string outer_keyword = scope.keyword;
@@ -210,6 +210,9 @@ void SqlRunner::RunScript(const std::string& text, OnRow on_row) {
     if (statement == nullptr && SqliteCode(db_) != SQLITE_OK) Blame(scope);
     if (statement == nullptr) continue;
     CheckSqlStatement(scope, statement.get());
+    scope_ = nullptr;
+    if (scope.verdict().ok()) before_step(statement.get());
+    scope_ = &scope;
     if (!scope.verdict().ok()) break;
     bool has_run = false;
     limit.Count([&] { has_run = Step(statement.get(), on_row); });
@@ -223,10 +226,11 @@ absl::StatusOr<SqlRows> SqlRunner::RunForClient(const std::string& text) {
   SqlRows rows;
   size_t bytes = 0;
   const bool was_from_client = std::exchange(scope_->is_from_client, true);
-  RunScript(text, [&](sqlite3_stmt* statement) {
+  const auto add_row = [&](sqlite3_stmt* statement) {
     rows.push_back(CurrentSqlRow(statement));
     CountClientRow(*scope_, rows.back(), &bytes);
-  });
+  };
+  RunScript(text, add_row, [](sqlite3_stmt*) {});
   scope_->is_from_client = was_from_client;
   if (!scope_->verdict().ok()) return scope_->verdict();
   return rows;
@@ -250,6 +254,11 @@ absl::StatusOr<bool> SqlRunner::FindsOwn(const std::string& text) {
   if (code != SQLITE_ROW && code != SQLITE_DONE) return Failure();
   own_.Put(text, std::move(statement));
   return code == SQLITE_ROW;
+}
+
+void SqlRunner::FlushVirtualTables(SqlScope& scope) {
+  scope.fault.Update(RunOwn("SAVEPOINT quorate_record"));
+  if (scope.fault.ok()) Release(scope);
 }
 
 void SqlRunner::Release(SqlScope& scope) {

@@ -34,7 +34,8 @@ class SqlRunner {
 
   absl::Status RunOne(const std::string& text, Bind bind, OnRow on_row);
   // These two need a scope. A statement that can't be prepared refuses it.
-  void RunScript(const std::string& text, OnRow on_row);
+  // `before_step` gets each prepared statement. Its own SQL follows no rules, and it may refuse the scope.
+  void RunScript(const std::string& text, OnRow on_row, OnRow before_step);
   absl::StatusOr<SqlRows> RunForClient(const std::string& text);
   // For the library's recurring statements, outside of a scope.
   absl::Status RunOwn(const std::string& text, absl::Span<const SqlValue> parameters = {});
@@ -44,6 +45,8 @@ class SqlRunner {
   // Releases the savepoint quorate_record. Full-text indexes write their changes only then, so that can still refuse
   // `scope`. The savepoint is gone in any case.
   void Release(SqlScope& scope);
+  // Has the same effect on the indexes, outside of a record.
+  void FlushVirtualTables(SqlScope& scope);
   [[nodiscard]] ExtendedSqlCodes& codes() { return codes_; }
 
   // Puts the connection's last error into the verdict of `scope`.

@@ -16,6 +16,7 @@
 #include "quorate/types.h"
 #include "service/databases/sqlite/clock.h"
 #include "service/databases/sqlite/file_failures.h"
+#include "service/databases/sqlite/table_changes.h"
 
 namespace quorate::databases {
 
@@ -39,6 +40,8 @@ struct SqlScope {
   Offset offset = {};
   absl::Time time = {};
   absl::string_view data = {};
+  bool has_rules_2 = false;
+  bool may_use_temp = false;
   bool counts_roughly = false;  // see step_limit.h
 
   std::optional<FixedSqlTime> clock = {};
@@ -51,6 +54,7 @@ struct SqlScope {
   bool is_count_close = false;                    // the verdict needs an exact count of steps
   bool lacks_rowids = false;                      // the refusal may be due to a used-up AUTOINCREMENT counter
   std::string protected_write = {};               // why a write to a virtual table's inner table couldn't be prepared
+  TableChanges changes = {};                      // of a migration
 
   absl::Status refusal = {};  // every member meets it
   absl::Status fault = {};    // of this machine

@@ -78,6 +78,10 @@ std::vector<std::vector<std::string>> SqlStatements(const char* text) {
 
 std::string FirstSqlToken(const char* text) { return NextSqlToken(text).value_or(""); }
 
+std::string SqlName(const std::string& token) {
+  return token.starts_with('\'') ? absl::AsciiStrToLower(token.substr(1)) : token;
+}
+
 bool IsSqlWord(const char* word, std::initializer_list<const char*> words) {
   return word != nullptr &&
          std::any_of(words.begin(), words.end(), [word](const char* one) { return sqlite3_stricmp(word, one) == 0; });

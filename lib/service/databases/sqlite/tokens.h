@@ -21,6 +21,8 @@ std::vector<std::string> SqlTokens(const char* text);
 std::vector<std::vector<std::string>> SqlStatements(const char* text);
 // Empty if there is none.
 std::string FirstSqlToken(const char* text);
+// A token that stands where only a name can, in lower case. SQLite takes a string for a name there.
+std::string SqlName(const std::string& token);
 
 // Ignores case, as SQLite does. `word` may be null.
 bool IsSqlWord(const char* word, std::initializer_list<const char*> words);

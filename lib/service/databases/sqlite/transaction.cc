@@ -72,6 +72,16 @@ absl::Status SharedTransaction::BeginRecord(const Attempt& attempt) {
 
 void SharedTransaction::CheckRecordsEnd(SqlScope& scope) {
   if (scope.kind == SqlScope::Kind::kRecord && ViolatesDeferredKey(db_)) scope.Refuse("FOREIGN KEY constraint failed");
+  if (!scope.has_rules_2) return;
+  // A counter also passes an id whose row is never inserted, and no hook sees that.
+  const absl::StatusOr<bool> is_used_up = HasUsedUpCounter();
+  scope.fault.Update(is_used_up.status());
+  if (is_used_up.value_or(false)) scope.Refuse("the largest rowid is reserved");
+}
+
+absl::StatusOr<bool> SharedTransaction::HasUsedUpCounter() {
+  static const auto* const query = new std::string(absl::StrCat("SELECT 1 ", kUsedUpCounters));
+  return HasSqlCounters(db_) ? runner_->FindsOwn(*query) : false;
 }
 
 absl::Status SharedTransaction::KeepRecord(SqlScope& scope) {
@@ -96,6 +106,7 @@ absl::StatusOr<SharedTransaction::Ending> SharedTransaction::ApplyWhole(const Co
   const bool is_early = rules == RecordRules::kEarly;
   SqlScope scope{is_early ? SqlScope::Kind::kEarlyRecord : SqlScope::Kind::kRecord, record.offset, record.time,
                  record.data};
+  scope.has_rules_2 = rules == RecordRules::kSecond;
   scope.counts_roughly = attempt->steps != Attempt::Steps::kExact;
   record_ = &scope;
   const absl::Cleanup leave = [this] { record_ = nullptr; };

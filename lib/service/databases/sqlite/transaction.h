@@ -22,7 +22,8 @@ namespace quorate::databases {
 enum class RecordRules {
   kNone,   // the program has no migrations
   kEarly,  // none of them is applied yet
-  kAll,
+  kFirst,
+  kSecond,  // the last applied migration is one from SqliteOptions::rules_2_from on
 };
 
 class SharedTransaction {
@@ -39,6 +40,8 @@ class SharedTransaction {
   absl::StatusOr<SqlRows> RunForClient(const std::string& text);
   absl::Status Commit(absl::string_view note);
   absl::Status RollBack();
+  // Whether an AUTOINCREMENT counter is at its end.
+  absl::StatusOr<bool> HasUsedUpCounter();
   // Whether no record runs, and other connections see all that this one does.
   [[nodiscard]] bool is_committed() const { return record_ == nullptr && !IsInTransaction(db_); }
 

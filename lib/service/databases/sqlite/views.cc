@@ -137,7 +137,7 @@ absl::StatusOr<SqliteView> SqliteViews::TakeOneOf(int64_t views_max, SqliteFiles
   if (loan.connection == nullptr) {
     // A new connection finds the files by their names.
     if (absl::Status exists = files.CheckExists(); !exists.ok()) return exists;
-    absl::StatusOr<std::unique_ptr<ReadConnection>> opened = ReadConnection::Open(*options_);
+    absl::StatusOr<std::unique_ptr<ReadConnection>> opened = ReadConnection::Open(*options_, applied_migrations);
     if (!opened.ok()) return opened.status();
     loan.connection = *std::move(opened);
   }
