@@ -3,12 +3,14 @@
 
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <sstream>
 #include <string>
 #include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "quorate/testing/simulator.h"
 #include "support/catch.h"
 #include "support/temp_dir.h"
 
@@ -241,6 +243,67 @@ TEST_CASE("A quorum says where and how a state machine on disk fails", "[testing
   CHECK_THAT(complaint(DiskFlaw::kCheckpointNeverEnds), matchers::Contains("Checkpoint never ran its callback"));
   CHECK_THAT(complaint(DiskFlaw::kCheckpointLacksNote), matchers::Contains("from a snapshot: member 1 halted"));
   CHECK_THAT(complaint(DiskFlaw::kNoteEndsAtZero), matchers::Contains("member 1 doesn't start"));
+}
+
+// Ends each run of letters with a scheduled "!", 300 ms after its last record.
+class TimedFileMachine final : public OneFileMachine {
+ public:
+  struct Calls {
+    int ticks = 0;
+    std::string added_by_view = {};
+  };
+  TimedFileMachine(const std::string& directory, Calls* calls)
+      : OneFileMachine(directory, DiskFlaw::kNone), calls_(calls) {}
+
+  absl::Status Apply(absl::Span<const CommittedRecord> records) override {
+    for (const CommittedRecord& record : records) calls_->ticks += record.data == "!" ? 1 : 0;
+    due_ = records.back().time + absl::Milliseconds(300);
+    return OneFileMachine::Apply(records);
+  }
+  absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() override {
+    if (data().empty() || data().back() == '!') return std::nullopt;
+    return ScheduledRecord{.time = due_, .data = "!"};
+  }
+  absl::StatusOr<std::string> DigestForComparison() override { return data(); }
+  absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override {
+    return DeferredAnswer([view = data() + calls_->added_by_view] { return view; });
+  }
+
+ private:
+  Calls* const calls_;
+  absl::Time due_ = absl::InfinitePast();
+};
+
+TEST_CASE("A quorum runs a database's timers", "[testing][disk_conformance][quorum_case]") {
+  struct TimedFixture final : OneFileFixture {
+    TimedFixture() : OneFileFixture(DiskFlaw::kNone) {}
+    std::unique_ptr<DiskStateMachine> Make(const std::string& directory) override {
+      return std::make_unique<TimedFileMachine>(directory, &calls);
+    }
+    TimedFileMachine::Calls calls;
+  } fixture;
+  CHECK(DiskStateMachineConformance().back().run(fixture).message() == "");
+  CHECK(fixture.calls.ticks > 0);
+}
+
+TEST_CASE("The simulator runs a database's timers, and checks its captured digest", "[testing][simulator]") {
+  struct Letters final : Workload {
+    WorkloadCall Next(int /*client*/, uint64_t /*serial*/, Random* /*random*/) override { return {.record = "a"}; }
+  };
+  TimedFileMachine::Calls calls;
+  const auto replay = [&] {
+    const SimulationResult result = ReplaySimulation(
+        {}, "clients=1\nthink=400\nat 2000 stop node=leader a=100 b=0\n",
+        [&](const SimulatedProcess& process) {
+          return std::make_unique<TimedFileMachine>(process.directory(), &calls);
+        },
+        [] { return std::make_unique<Letters>(); });
+    return result.failure.value_or(SimulationFailure{}).what;
+  };
+  CHECK(replay() == "");
+  CHECK(calls.ticks > 0);
+  calls.added_by_view = "?";
+  CHECK_THAT(replay(), matchers::Contains("other bytes than DigestForComparison"));
 }
 
 }  // namespace

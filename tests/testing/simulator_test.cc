@@ -2,6 +2,7 @@
 // nothing where nothing is.
 #include "quorate/testing/simulator.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "quorate/status.h"
 #include "support/catch.h"
 
 namespace quorate::testing {
@@ -242,6 +244,108 @@ TEST_CASE("a workload decides what is called, and knows for whom", "[simulator][
     CHECK(clients.contains(0));
     CHECK(clients.contains(1));
   }
+}
+
+// What happened to the records of one run, by the state machines' word and by the clients'.
+struct WriteDiary {
+  std::set<std::string> applied;
+  std::map<std::string, absl::StatusOr<std::string>> heard;
+};
+
+// Its records are numbers. It refuses those that end with 7, and doubles the others.
+class Doubler final : public StateMachine {
+ public:
+  explicit Doubler(WriteDiary* diary) : diary_(diary) {}
+  absl::Status Apply(absl::Span<const CommittedRecord> records) override {
+    for (const CommittedRecord& record : records) {
+      if (record.data.back() == '7') {
+        *record.refusal = absl::InvalidArgumentError("unlucky");
+        continue;
+      }
+      diary_->applied.emplace(record.data);
+      if (record.result != nullptr) *record.result = absl::StrCat(record.data, record.data);
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  WriteDiary* const diary_;
+};
+
+class DiaryKeepers final : public Workload {
+ public:
+  explicit DiaryKeepers(WriteDiary* diary) : diary_(diary) {}
+  WorkloadCall Next(int client, uint64_t serial, Random* random) override {
+    return {.read = random->Below(4) == 0, .record = absl::StrCat(client, " ", serial)};
+  }
+  void OnSimulatedWriteResult(int client, const WorkloadCall& call,
+                              const absl::StatusOr<std::string>& result) override {
+    if (call.read || !call.record.starts_with(absl::StrCat(client, " "))) FAIL_CHECK("not its write: " << call.record);
+    if (!diary_->heard.emplace(call.record, result).second) FAIL_CHECK("told twice: " << call.record);
+  }
+
+ private:
+  WriteDiary* const diary_;
+};
+
+TEST_CASE("a workload hears how each of its writes has ended", "[simulator][slow]") {
+  std::map<std::string, int> ends;
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    WriteDiary diary;
+    const SimulationResult result = RunSimulation(
+        {.first_seed = seed, .seeds = 1, .duration_max = absl::Seconds(10), .shrink = false, .exactly_once = seed > 3},
+        [&](const SimulatedProcess&) { return std::make_unique<Doubler>(&diary); },
+        [&] { return std::make_unique<DiaryKeepers>(&diary); });
+    INFO(result.failure.value_or(SimulationFailure{}).report);
+    REQUIRE(result.ok());
+    for (const std::string& record : diary.applied) REQUIRE(diary.heard.contains(record));
+    for (const auto& [record, heard] : diary.heard) {
+      INFO(record << ": " << heard.status().message());
+      if (heard.ok()) {
+        ++ends["result"];
+        REQUIRE(*heard == record + record);
+        REQUIRE(diary.applied.contains(record));
+      } else if (OutcomeOf(heard.status()) == Outcome::kUnknown) {
+        ++ends["unknown"];
+      } else {
+        ++ends[heard.status().message() == "unlucky" ? "refused" : "not applied"];
+        REQUIRE_FALSE(diary.applied.contains(record));
+      }
+    }
+  }
+  CHECK(ends.size() == 4);
+}
+
+// It always wants a tick, 200 ms after its last one.
+class TickingTally final : public Tally {
+ public:
+  TickingTally(const SimulatedProcess& process, int* ticks) : Tally(Flaw::kNone, process), ticks_(ticks) {}
+  absl::Status Apply(absl::Span<const CommittedRecord> records) override {
+    for (const CommittedRecord& record : records) {
+      if (record.data == "tick") next_ = record.time + absl::Milliseconds(200);
+    }
+    const absl::Status applied = Tally::Apply(records);
+    *ticks_ = std::max(*ticks_, std::stoi(Count("tick")));
+    return applied;
+  }
+  absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() override {
+    return ScheduledRecord{.time = next_, .data = "tick"};
+  }
+
+ private:
+  int* const ticks_;
+  absl::Time next_ = absl::InfinitePast();
+};
+
+TEST_CASE("leaders write a state machine's scheduled records, and the run still comes to rest", "[simulator][slow]") {
+  int ticks = 0;
+  const auto machine = [&](const SimulatedProcess& process) { return std::make_unique<TickingTally>(process, &ticks); };
+  const auto workload = [] { return std::make_unique<Speakers>(); };
+  const SimulationResult result = GENERATE(false, true) ? ReplaySimulation({}, "database=1\n", machine, workload)
+                                                        : RunSimulation(Options(4), machine, workload);
+  INFO(result.failure.value_or(SimulationFailure{}).report);
+  CHECK(result.ok());
+  CHECK(ticks > 10);
 }
 
 TEST_CASE("a trace shows what happens", "[simulator][slow]") {

@@ -20,7 +20,9 @@
 //     gives when the committed records are fed to it alone, in an order that clients could have seen.
 //
 // A DiskStateMachine runs on real files, which get only some of the disk faults (docs/manual/testing-your-code.md). Its
-// DigestForComparison takes the place of its snapshot in these checks.
+// DigestForComparison takes the place of its snapshot in these checks, and CaptureDigestForComparison must agree.
+//
+// Leaders write your scheduled records (StateMachine::NextScheduledRecord), until a run's final checks begin.
 //
 // The first seed that fails is made smaller - fewer faults, fewer nodes, fewer clients, less time - and reported, with
 // what it takes to run it again. What you hand in runs on the calling thread; what it throws while the quorum calls it
@@ -90,8 +92,12 @@ class Workload {
     return "";
   }
   // A model for the general checker of linearizability, beside the comparison with your own state machine; null: none.
-  // Lives as long as the workload.
+  // Lives as long as the workload. It knows only the clients' calls, so a run with a scheduled record goes without it.
   [[nodiscard]] virtual const SequentialModel* model() const { return nullptr; }
+  // Tells what `client` has learned of a proposal, once, and before its next call: what Apply left as the result, or an
+  // error. A record that Apply has refused has the reason kRefused. OutcomeOf says whether it may still take effect.
+  virtual void OnSimulatedWriteResult(int /*client*/, const WorkloadCall& /*call*/,
+                                      const absl::StatusOr<std::string>& /*result*/) {}
 };
 using WorkloadFactory = std::function<std::unique_ptr<Workload>()>;
 

@@ -172,7 +172,9 @@ void Clients::Send(size_t index, absl::Duration timeout) {
       process->Propose(std::move(proposal), [this, index](absl::StatusOr<Proposed> result) {
         if (result.ok()) {
           calls_[index].offset = result->base_offset;
-          calls_[index].answer = ResultOrRefusal(std::move(result->results.at(0))).value_or(kRefusedAnswer);
+          const absl::StatusOr<std::string> answer = ResultOrRefusal(std::move(result->results.at(0)));
+          calls_[index].answer = answer.value_or(kRefusedAnswer);
+          calls_[index].refusal = answer.status();
         }
         Complete(index, result.status());
       });
@@ -228,6 +230,7 @@ void Clients::FinishWithStatus(ClientCall* call, const absl::Status& status) {
     const bool is_refused = OutcomeOf(status) == Outcome::kNotApplied && !call->may_have_applied;
     call->end = is_refused ? ClientCall::End::kNotApplied : ClientCall::End::kUnknown;
   }
+  TellWorkload(*call, status);
   if (call->client < 0) return;
   int& believed = believed_leader_[static_cast<size_t>(call->client)];
   if (!status.ok()) {
@@ -239,14 +242,26 @@ void Clients::FinishWithStatus(ClientCall* call, const absl::Status& status) {
   if (!stopped_) Schedule(call->client);
 }
 
+void Clients::TellWorkload(const ClientCall& call, const absl::Status& status) {
+  if (call.kind != ClientCall::Kind::kPropose) return;
+  absl::StatusOr<std::string> result = call.answer;
+  if (const absl::Status& error = status.ok() ? call.refusal : status; !error.ok()) result = error;
+  // An earlier attempt may have applied.
+  if (call.end == ClientCall::End::kUnknown && OutcomeOf(status) != Outcome::kUnknown)
+    result = MakeError(ReasonOf(status), Outcome::kUnknown, status.message());
+  workload_->OnSimulatedWriteResult(call.client, call.call, result);
+}
+
 void Clients::NodeDied(int node) {
   for (const size_t index : waiting_[static_cast<size_t>(node)]) {
     ClientCall& call = calls_[index];
     if (call.end != ClientCall::End::kOpen) continue;
     // The node is buried at this instant, so this attempt's callback runs before the next attempt.
-    if (Repeat(index, absl::UnavailableError("the node died"))) continue;
+    const absl::Status died = MakeError(Reason::kUnreachable, Outcome::kUnknown, "the node died");
+    if (Repeat(index, died)) continue;
     call.end = ClientCall::End::kUnknown;
     --open_;
+    TellWorkload(call, died);
     if (call.client < 0) continue;
     believed_leader_[static_cast<size_t>(call.client)] = -1;
     if (!stopped_) Schedule(call.client);

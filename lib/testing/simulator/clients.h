@@ -41,6 +41,7 @@ struct ClientCall {
   Instant returned = Instant::Infinite();
   End end = End::kOpen;
   std::string answer;
+  absl::Status refusal;    // by Apply
   Offset offset;           // of a proposal: where it went; of a read: what it reflects, exclusive
   Epoch epoch;             // of a stale read: as it was told
   bool completed = false;  // the callback of its last attempt ran
@@ -85,6 +86,8 @@ class Clients {
   void Send(size_t index, absl::Duration timeout);
   void Complete(size_t index, const absl::Status& status);
   void FinishWithStatus(ClientCall* call, const absl::Status& status);
+  // `status` is that of the last attempt.
+  void TellWorkload(const ClientCall& call, const absl::Status& status);
   // True when somebody still hears the answer.
   bool Arrives(size_t index);
 

@@ -197,7 +197,7 @@ void CheckRealTime(const Clients& clients, Referee* referee) {
 }
 
 // I-21: as often as it was asked for at most, never when it was refused.
-void CheckCounts(const History& history, const Clients& clients, Referee* referee) {
+void CheckCounts(const History& history, const Clients& clients, const AnswerTable& answers, Referee* referee) {
   struct Count {
     int possible = 0;  // acknowledged or unknown
     int found = 0;
@@ -215,7 +215,7 @@ void CheckCounts(const History& history, const Clients& clients, Referee* refere
   }
   for (const History::Committed& batch : history.committed()) {
     for (size_t i = 0; i < batch.records.size(); ++i) {
-      if (batch.fates[i] != History::Fate::kApplied) continue;
+      if (batch.fates[i] != History::Fate::kApplied || answers.scheduled.contains(batch.records[i])) continue;
       const auto count = counts.find(std::string(batch.records[i]));
       if (count == counts.end()) {
         return referee->Fail("I-21", absl::StrCat("nobody proposed what is committed at offset ",
@@ -305,14 +305,15 @@ void CheckWithModel(const History& history, const Clients& clients, const Sequen
 
 void JudgeClients(const History& history, Clients* clients, StateMachine* fresh, DiskStateMachine* database,
                   Referee* referee, const AnswerTable& answers) {
-  CheckCounts(history, *clients, referee);
+  CheckCounts(history, *clients, answers, referee);
   CheckRealTime(*clients, referee);
   CheckStaleReads(history, *clients, referee);
   Replay replay(history, clients, fresh, database, referee, answers);
   replay.Run();
   replay.CheckAcknowledged();
   replay.CheckResultsWereKept();
-  if (const SequentialModel* model = clients->workload()->model()) CheckWithModel(history, *clients, *model, referee);
+  const SequentialModel* const model = clients->workload()->model();
+  if (model != nullptr && answers.scheduled.empty()) CheckWithModel(history, *clients, *model, referee);
 }
 
 }  // namespace quorate::testing::simulator

@@ -183,11 +183,38 @@ void MachineWatch::NoteState(const CommittedRecord* last) {
   }
 }
 
+// The node marks its calls as local for the wrapper that it knows, so these three mark them for the watched one.
+absl::StatusOr<std::optional<ScheduledRecord>> MachineWatch::NextScheduledRecord() {
+  if (!answers_->schedules) return std::nullopt;
+  const quorum::LocalCall local(machine_.get());
+  absl::StatusOr<std::optional<ScheduledRecord>> next = machine_->NextScheduledRecord();
+  if (next.ok() && next->has_value()) answers_->scheduled.insert((*next)->data);
+  return next;
+}
+
+absl::StatusOr<std::string> MachineWatch::DigestForComparison() {
+  const quorum::LocalCall local(machine_.get());
+  return machine_->DigestForComparison();
+}
+
+absl::StatusOr<DeferredAnswer> MachineWatch::CaptureDigestForComparison() {
+  const quorum::LocalCall local(machine_.get());
+  return machine_->CaptureDigestForComparison();
+}
+
+void MachineWatch::CheckCapturedDigest(const std::string& digest) {
+  absl::StatusOr<DeferredAnswer> captured = CaptureDigestForComparison();
+  // A comparison may fail, for example once the views are revoked. It must not be wrong.
+  if (!captured.ok() || *captured == nullptr || (*std::move(captured))().value_or(digest) == digest) return;
+  referee_->Fail("I-17", absl::StrCat("at offset ", end_.value(), ", CaptureDigestForComparison of node ", node_,
+                                      " gives other bytes than DigestForComparison"));
+}
+
 void MachineWatch::CheckDatabase() {
-  const quorum::LocalCall local(database_);
-  const absl::StatusOr<std::string> digest = database_->DigestForComparison();
+  const absl::StatusOr<std::string> digest = DigestForComparison();
   if (digest.ok()) {
     referee_->StateDigest(node_, end_, BytesDigest(*digest), loaded_ ? "loaded" : "applied");
+    CheckCapturedDigest(*digest);
   } else if (!absl::IsUnimplemented(digest.status())) {
     referee_->Fail("I-30", absl::StrCat("the digest of node ", node_, " fails: ", digest.status().message()));
   }

@@ -15,6 +15,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -43,6 +45,9 @@ struct AnswerTable {
   };
   std::map<Offset, Migration> migrations;
   std::vector<absl::Time> times;  // by offset
+  // All that state machines have scheduled. No client proposes these records, and each may come any number of times.
+  std::set<std::string, std::less<>> scheduled;
+  bool schedules = true;  // false: the state machines have no timers any more, so that the quorum can come to rest
   // Gets everybody's state after each record; null: states are compared now and then.
   StateTable* states = nullptr;
 };
@@ -70,6 +75,9 @@ class MachineWatch final : public StateMachine {
   absl::StatusOr<std::unique_ptr<SnapshotSource>> CaptureSnapshot() override { return machine_->CaptureSnapshot(); }
   absl::Status LoadSnapshot(SnapshotRecords& records, LogPosition position) override;
   void OnLeadership(const Leadership& leadership) override;
+  absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() override;
+  absl::StatusOr<std::string> DigestForComparison() override;
+  absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override;
 
   // `database` is the watched state machine itself.
   void set_database(DiskStateMachine* database) { database_ = database; }
@@ -92,6 +100,7 @@ class MachineWatch final : public StateMachine {
   void CheckRecords(absl::Span<const CommittedRecord> records);
   void CheckResult(const CommittedRecord& record, bool twin);
   void CheckDatabase();
+  void CheckCapturedDigest(const std::string& digest);
   void CheckCaughtUp();
   // Into the table, if there is one. `last`: what was applied; null: a snapshot was loaded.
   void NoteState(const CommittedRecord* last);

@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -84,6 +85,12 @@ class RealDatabase final : public DiskStateMachine {
   [[nodiscard]] DatabaseProgram DescribeDatabaseProgram() const override { return machine_->DescribeDatabaseProgram(); }
   absl::Status ApplyLoggedMigration(const LoggedMigration& migration) override { return watch_->Migrate(migration); }
   absl::Status ProbeDatabaseFiles() override { return Expect("ProbeDatabaseFiles", machine_->ProbeDatabaseFiles()); }
+  absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() override {
+    return watch_->NextScheduledRecord();
+  }
+  absl::StatusOr<std::string> DigestForComparison() override { return watch_->DigestForComparison(); }
+  absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override { return watch_->CaptureDigestForComparison(); }
+  void RevokeDatabaseViews(const absl::Status& cause) override { machine_->RevokeDatabaseViews(cause); }
   absl::StatusOr<OpenedDatabase> Open() override;
   absl::Status Commit(absl::string_view note) override;
   absl::Status Sync() override;

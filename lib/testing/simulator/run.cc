@@ -246,6 +246,7 @@ class OneRun {
     if (Fine()) Heal();
     if (Fine()) AwaitRepairs();
     if (Fine()) StayQuiet();
+    if (Fine()) AwaitLastTimer();
     if (Fine()) CheckEqual();
     if (Fine()) Judge();
     if (Fine()) Reopen();
@@ -426,6 +427,7 @@ class OneRun {
   }
 
   void StayQuiet() {
+    cluster_.answers().schedules = false;
     // What is still on its way from before - a late duplicate may take two minutes - has no part in this. But a
     // connection whose end is noticed only now costs somebody the sight of its leader: those are waited for, and so is
     // the election that the last of them may bring about.
@@ -452,6 +454,17 @@ class OneRun {
                                          " tasks and timers, and nothing to do"));
     }
     if (cluster_.network().waiting() > 0) referee_.Fail("I-25", "messages wait at a machine that isn't paused");
+  }
+
+  // The leader keeps the record that was scheduled last, which may be under way just now.
+  void AwaitLastTimer() {
+    if (cluster_.answers().scheduled.empty()) return;
+    const int leader = AgreedLeader();
+    for (Offset end = kNoOffset; Fine() && end != referee_.At(leader).log.end();) {
+      end = referee_.At(leader).log.end();
+      RunFor(HealTime(1) + lasting_.Delay());
+    }
+    if (AgreedLeader() < 0) referee_.Fail("I-27", absl::StrCat("the quiet quorum has lost its leader", Who()));
   }
 
   // I-28

@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -28,6 +29,13 @@ class SimulatedDatabase final : public DiskStateMachine {
   absl::StatusOr<std::unique_ptr<SnapshotSource>> CaptureSnapshot() override;
   absl::Status LoadSnapshot(SnapshotRecords& records, LogPosition position) override {
     return machine_->LoadSnapshot(records, position);
+  }
+  absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() override {
+    return machine_->NextScheduledRecord();
+  }
+  absl::StatusOr<std::string> DigestForComparison() override { return machine_->DigestForComparison(); }
+  absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override {
+    return machine_->CaptureDigestForComparison();
   }
   absl::StatusOr<OpenedDatabase> Open() override;
   absl::Status Commit(absl::string_view note) override;

@@ -175,6 +175,8 @@ class TrialScript {
     QUORATE_TRIAL_STEP(quorum_.RunUntil([this] { return FindLeader(); }, "no leader was elected"));
     QUORATE_TRIAL_STEP(quorum_.RunUntil([this] { return FindLeader() && AllFollow(); },
                                         "the members didn't all apply the leader's log"));
+    has_timers_ = has_timers_ || quorum_.machine(leader_).has_scheduled();
+    if (has_timers_) state_.reset();
     for (const int id : kTrialMembers) {
       if (quorum_.takes_part(id)) QUORATE_TRIAL_STEP(CompareState(id));
     }
@@ -219,6 +221,7 @@ class TrialScript {
   int records_ = 0;
   // What each member must have. Of a database, it is known only once a member has applied the latest write.
   std::optional<std::string> state_;
+  bool has_timers_ = false;  // the members can then be compared only with each other
   std::map<int, QuorumDescription> when_it_left_;
 };
 

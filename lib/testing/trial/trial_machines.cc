@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/system.h"
+#include "quorum/apply/local_call.h"
 
 namespace quorate::testing {
 namespace {
@@ -40,8 +41,8 @@ class TrialRecordList final : public TrialMachine, private StateMachine {
   std::string text_;
 };
 
-// Passes on only the calls that the suite's other cases make. A fixture's state machine needn't be ready for more:
-// OnLeadership, for one, may need the rest of its application.
+// Passes on the calls that the suite's other cases make, and those for timers, digests and views. A fixture's state
+// machine needn't be ready for more: OnLeadership, for one, may need the rest of its application.
 class DatabaseOnTrial final : public TrialMachine, private DiskStateMachine {
  public:
   DatabaseOnTrial(DiskStateMachineFixture* fixture, std::unique_ptr<DiskStateMachine> machine, std::string checkpoints,
@@ -57,6 +58,7 @@ class DatabaseOnTrial final : public TrialMachine, private DiskStateMachine {
     dependencies->checkpoint_directory = checkpoints_;
   }
   absl::StatusOr<std::string> Dump() override { return fixture_->Dump(*machine_); }
+  [[nodiscard]] bool has_scheduled() const override { return has_scheduled_; }
 
  private:
   absl::StatusOr<OpenedDatabase> Open() override { return machine_->Open(); }
@@ -71,11 +73,23 @@ class DatabaseOnTrial final : public TrialMachine, private DiskStateMachine {
     machine_->Checkpoint(directory, calls_->Track("DiskStateMachine::Checkpoint", std::move(done)));
   }
   absl::Status Install(const std::string& directory) override { return machine_->Install(directory); }
+  absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() override {
+    const quorum::LocalCall local(machine_.get());
+    absl::StatusOr<std::optional<ScheduledRecord>> next = machine_->NextScheduledRecord();
+    has_scheduled_ = has_scheduled_ || (next.ok() && next->has_value());
+    return next;
+  }
+  absl::StatusOr<std::string> DigestForComparison() override { return machine_->DigestForComparison(); }
+  absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override {
+    return machine_->CaptureDigestForComparison();
+  }
+  void RevokeDatabaseViews(const absl::Status& cause) override { machine_->RevokeDatabaseViews(cause); }
 
   DiskStateMachineFixture* const fixture_;
   std::unique_ptr<DiskStateMachine> machine_;
   const std::string checkpoints_;
   AdapterCalls* const calls_;
+  bool has_scheduled_ = false;
 };
 
 }  // namespace

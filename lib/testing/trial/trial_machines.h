@@ -18,6 +18,8 @@ class TrialMachine {
   virtual void AddTo(QuorumDependencies* dependencies) = 0;
   // Equal states give equal text. The node must be idle.
   virtual absl::StatusOr<std::string> Dump() = 0;
+  // Whether it has scheduled a record, so that its state may change without a write.
+  [[nodiscard]] virtual bool has_scheduled() const { return false; }
 };
 
 // Its Dump is the concatenation of the records.
