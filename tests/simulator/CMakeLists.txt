@@ -4,7 +4,8 @@ quorate_simulated(quorate_clients_simulated PARTS_OF member DEPENDS quorate_simu
 
 # Of the simulator itself only the hooks differ. The rest comes from its archive, without the rooms that the target brings.
 add_executable(quorate-sim batch.cc cover.cc disasters.cc main.cc mutants.cc remote_callers.cc replay.cc sections.cc supervised_quorum.cc tally.cc
-  forgotten_vote.cc full_disks.cc member_changes.cc restores.cc slow_members.cc writers.cc ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
+  forgotten_vote.cc full_disks.cc member_changes.cc restores.cc service_callers.cc slow_members.cc timer_ledger.cc writers.cc
+  ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
 target_link_libraries(quorate-sim PRIVATE $<TARGET_FILE:quorate_testing> quorate_clients_simulated quorate_simulated quorate_flags quorate_build_flags)
 add_dependencies(quorate-sim quorate_testing)
 quorate_optimize_lightly(quorate-sim)
@@ -30,6 +31,7 @@ simulator_test(simulator_long TIMEOUT 900 ARGUMENTS --fresh ${QUORATE_SIMULATOR_
 simulator_test(simulator_members TIMEOUT 900 ARGUMENTS --seeds 1..30 --members)
 simulator_test(simulator_writers TIMEOUT 900 ARGUMENTS --seeds 1..40 --writers)
 simulator_test(simulator_unknown_epoch TIMEOUT 900 ARGUMENTS --seeds 785973760365..785973760365 --writers)
+simulator_test(simulator_coordination TIMEOUT 900 ARGUMENTS --seeds 1..20 --coordination)
 simulator_test(simulator_restores TIMEOUT 900 ARGUMENTS --seeds 1..80 --restores)
 simulator_test(simulator_far TIMEOUT 900 ARGUMENTS --seeds 1..12 --far)
 simulator_test(simulator_sessions TIMEOUT 900 ARGUMENTS --seeds 1..12 --sessions --static)
@@ -60,5 +62,7 @@ simulator_test(mutants_survivor TIMEOUT 60 ARGUMENTS --mutants-all --mutant M-13
 quorate_label(TESTS mutants mutants_survivor LABELS mutants)
 add_test(NAME simulator_determinism COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:quorate-sim>
   -P ${CMAKE_CURRENT_SOURCE_DIR}/run_twice.cmake)
-set_tests_properties(simulator_determinism PROPERTIES LABELS simulator)
-quorate_timeout(simulator_determinism 600)
+add_test(NAME simulator_coordination_determinism COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:quorate-sim>
+  -DMODE=--coordination -P ${CMAKE_CURRENT_SOURCE_DIR}/run_twice.cmake)
+set_tests_properties(simulator_determinism simulator_coordination_determinism PROPERTIES LABELS simulator)
+quorate_timeout("simulator_determinism;simulator_coordination_determinism" 600)

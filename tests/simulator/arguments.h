@@ -40,6 +40,7 @@ struct Arguments {
   bool far_links = false;
   bool static_voters = false;
   bool writers = false;
+  bool coordination = false;
   bool disasters = false;
   uint64_t failures_max = 5;
 };

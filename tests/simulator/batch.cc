@@ -73,6 +73,10 @@ class Batch {
         Note(plan, RunWriters(*seed, OptionsOf(arguments_)));
         continue;
       }
+      if (arguments_.coordination) {
+        Note(plan, RunCoordination(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.rot) DrawRot(&plan);
       if (arguments_.static_voters) DrawStaticVoters(&plan);
       if (arguments_.lasting) DrawLasting(&plan);
@@ -101,7 +105,7 @@ class Batch {
     }
     // A run of a supervised quorum has no plan to shrink. The report lists its failure.
     if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow ||
-        arguments_.writers || arguments_.restores || arguments_.full)
+        arguments_.writers || arguments_.coordination || arguments_.restores || arguments_.full)
       return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));

@@ -44,6 +44,7 @@ int Main(int argc, char** argv) {
   parser.Add("--full", &arguments.full, "the disk of one member, or of all, fills up to its reserve");
   parser.Add("--rot", &arguments.rot, "logs and snapshots are damaged again and again");
   parser.Add("--writers", &arguments.writers, "clients call Write on every member, and an operator calls SetVoters");
+  parser.Add("--coordination", &arguments.coordination, "the same with timers, and writes that name an epoch or an id");
   parser.Add("--hashes", &arguments.hashes, "print the trace hash of each seed");
   parser.Add("--sessions", &arguments.sessions, "clients repeat their proposals in sessions");
   parser.Add("--database", &arguments.database, "the state is on disk, as a DiskStateMachine; includes --sessions");

@@ -94,6 +94,12 @@ const std::vector<Mutant>& Mutants() {
       {"W-67", "an inquiry lets a late copy of its proposal apply", ""},
       {"W-68", "the router takes one refusal for that of all attempts", "I-110"},
       {"W-69", "the client forgets an attempt that got no answer", "I-110"},
+      {"W-70", "a deposed leader passes a write of its epoch on to its successor", "I-112"},
+      {"W-71", "a member gives a caller's write a number of its own", "I-113"},
+      {"W-72", "a new leader doesn't ask for its timers", "I-114"},
+      {"W-73", "a deposed leader passes its scheduled record on to its successor", "I-114"},
+      {"W-74", "scheduled records follow each other without a pause", "I-114"},
+      {"W-75", "a scheduled record is written before its time", "I-114"},
       {"F-D09", "a failed sync is taken for a success", ""},
       {"F-D09b", "a failed write counts as one that is on the disk", ""},
   };
@@ -112,6 +118,7 @@ Hunt HuntFor(const Mutant& mutant, uint64_t first, uint64_t seeds_max) {
     if (absl::StartsWith(mutant.id, "D-")) DrawDatabase(&plan);
     const bool needs_disasters = mutant.id == "H-02" || mutant.id == "M-44";
     const RunResult result = absl::StartsWith(mutant.id, "L-")    ? RunMemberChanges(seed, options)
+                             : absl::StartsWith(mutant.id, "W-7") ? RunCoordination(seed, options)
                              : absl::StartsWith(mutant.id, "W-")  ? RunWriters(seed, options)
                              : absl::StartsWith(mutant.id, "M-9") ? RunRestores(seed, options)
                              : needs_disasters                    ? RunDisasters(seed, options)

@@ -17,7 +17,8 @@ std::string ReplayCommand(const Arguments& arguments, uint64_t seed) {
                       arguments.static_voters ? " --static" : "", arguments.database ? " --database" : "",
                       arguments.members ? " --members" : "", arguments.far_links ? " --far" : "",
                       arguments.slow ? " --slow" : "", arguments.restores ? " --restores" : "",
-                      arguments.full ? " --full" : "", arguments.writers ? " --writers" : "", " --trace");
+                      arguments.full ? " --full" : "", arguments.writers ? " --writers" : "",
+                      arguments.coordination ? " --coordination" : "", " --trace");
 }
 
 void PrintFailure(const SimulationPlan& plan, const RunResult& failed, const Arguments& arguments,

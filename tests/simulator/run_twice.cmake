@@ -1,8 +1,8 @@
 # One seed, one trace hash: in two processes, with differently laid out heaps and environments, and in another order.
-execute_process(COMMAND ${PROGRAM} --seeds 1..12 --hashes OUTPUT_VARIABLE first RESULT_VARIABLE first_result)
+execute_process(COMMAND ${PROGRAM} --seeds 1..12 --hashes ${MODE} OUTPUT_VARIABLE first RESULT_VARIABLE first_result)
 set(ENV{QUORATE_SOME_VARIABLE_THAT_MOVES_THE_STACK} "0123456789012345678901234567890123456789012345678901234567890123")
 set(ENV{MALLOC_PERTURB_} 165)
-execute_process(COMMAND ${PROGRAM} --seeds 1..12 --hashes OUTPUT_VARIABLE second RESULT_VARIABLE second_result)
+execute_process(COMMAND ${PROGRAM} --seeds 1..12 --hashes ${MODE} OUTPUT_VARIABLE second RESULT_VARIABLE second_result)
 string(REGEX MATCHALL "seed [^\n]*" first_hashes "${first}")
 string(REGEX MATCHALL "seed [^\n]*" second_hashes "${second}")
 list(LENGTH first_hashes count)

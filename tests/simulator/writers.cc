@@ -1,6 +1,7 @@
 #include "simulator/writers.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -14,8 +15,11 @@
 #include "absl/strings/str_join.h"
 #include "quorate/status.h"
 #include "simulator/remote_callers.h"
+#include "simulator/service_callers.h"
 #include "simulator/supervised_quorum.h"
+#include "simulator/timer_ledger.h"
 #include "testing/simulator/hooks.h"
+#include "testing/simulator/simulated_database.h"
 
 namespace quorate::testing::simulator {
 namespace {
@@ -60,8 +64,10 @@ class PlaceCounter final : public StateMachine {
 
 class WritersRun {
  public:
-  WritersRun(uint64_t seed, const RunOptions& options)
-      : hooks_(seed, /*buggify=*/false, options.mutant),
+  WritersRun(uint64_t seed, const RunOptions& options, bool coordinates)
+      : coordinates_(coordinates),
+        has_databases_(coordinates && seed % 2 == 0),
+        hooks_(seed, /*buggify=*/false, options.mutant),
         scheduler_(seed * 41),
         random_(seed * 41 + 1),
         deployment_(DrawWritersDeployment(random_)),
@@ -69,7 +75,10 @@ class WritersRun {
 
   RunResult Go() {
     const Instant began = scheduler_.now();
-    const uint32_t sessions_max = Below(4) == 0 ? 2 : QuorumOptions().sessions_max;
+    const bool sessions_expire = Below(4) == 0;
+    // ServiceCallers use a session only some time after its opening, and two places wouldn't keep it so long.
+    const uint32_t sessions_max = !sessions_expire ? QuorumOptions().sessions_max : coordinates_ ? 6 : 2;
+    if (coordinates_) BeginService(sessions_expire);
     quorum_.At(1 + Below(all_ - 1)).machine.JumpWall((Below(3) - 1) * absl::Hours(24 * 1'000));
     for (int i = 0; i < all_; ++i) Prepare(i, sessions_max);
     remote_.query = [this](int index) { return absl::StrCat(counters_[index].count); };
@@ -82,15 +91,16 @@ class WritersRun {
     ExpectAllToServe();
     clients_served_.clear();
     Expect("every client writes", [&] { return std::ssize(clients_served_) == kRemoteClients; });
+    if (coordinates_) ExpectService();
     ExpectEqualDigests();
-    is_calling_ = false;
-    Expect("every call has ended", [&] { return open_calls_ == 0; });
+    EndCalls();
+    if (coordinates_) ExpectTimersToOutlastLeader();
     result_.violation = quorum_.violation();
     result_.trace_hash = scheduler_.trace().value();
     result_.events = scheduler_.events();
     result_.simulated = scheduler_.now() - began;
     result_.network = quorum_.network().counters();
-    result_.marks = hooks_.marks();
+    result_.marks.insert(hooks_.marks().begin(), hooks_.marks().end());
     result_.mutant_was_reached = hooks_.mutant_was_reached();
     return result_;
   }
@@ -109,10 +119,11 @@ class WritersRun {
   void Prepare(int index, uint32_t sessions_max) {
     PlaceCounter& counter = counters_[index];
     counter.on_record = [this](size_t place, const CommittedRecord& record) { CheckRecord(place, record); };
-    quorum_.At(index).adjust = [this, &counter, sessions_max](QuorumOptions& options,
-                                                              QuorumDependencies& dependencies) {
+    quorum_.At(index).adjust = [this, index, &counter, sessions_max](QuorumOptions& options,
+                                                                     QuorumDependencies& dependencies) {
       counter.count = 0;
       dependencies.state_machine = &counter;
+      if (coordinates_) AddTimers(index, dependencies);
       options.sessions_max = sessions_max;
       // With the small credit, the longest links carry no more than the callers write, so nobody could catch up.
       if (deployment_.network.delay > absl::Milliseconds(10)) options.fetch_credit_bytes *= 4;
@@ -131,12 +142,12 @@ class WritersRun {
     }
   }
 
-  void Expect(absl::string_view what, absl::FunctionRef<bool()> condition) {
+  void Expect(absl::string_view what, absl::FunctionRef<bool()> condition, const std::string& invariant = "I-110") {
     const Instant end = scheduler_.now() + kWritersRecoveryMax;
     for (; Fine() && scheduler_.now() < end; RunFor(absl::Milliseconds(50))) {
       if (condition()) return;
     }
-    Require(false, "the run waits in vain until ", what);
+    quorum_.Fail(invariant, absl::StrCat("the run waits in vain until ", what));
   }
 
   // ---- Clients ----
@@ -200,6 +211,11 @@ class WritersRun {
     Running(index)->ReadBarrier(UpTo(3'000), [this, index, floor = seen_](const absl::StatusOr<Offset>& barrier) {
       EndRead(floor, barrier.ok() ? std::optional(counters_[index].count) : std::nullopt);
     });
+  }
+
+  void EndCalls() {
+    is_calling_ = false;
+    Expect("every call has ended", [&] { return open_calls_ == 0 && (!coordinates_ || service_->open_calls() == 0); });
   }
 
   // ---- The history. `floor` is the highest place that a call had seen when this one began. ----
@@ -377,6 +393,55 @@ class WritersRun {
     });
   }
 
+  // ---- Coordination ----
+
+  void AddTimers(int index, QuorumDependencies& dependencies) {
+    databases_.erase(index);
+    timed_[index] = timers_.Wrap(&counters_[index], NodeId(index));
+    dependencies.state_machine = has_databases_ ? nullptr : timed_[index].get();
+    if (!has_databases_) return;
+    dependencies.files = &quorum_.At(index).files;
+    const auto no_offset = [] { return Offset(); };
+    dependencies.disk_state_machine =
+        &databases_.try_emplace(index, timed_[index].get(), dependencies.files, "/database", no_offset).first->second;
+    dependencies.checkpoint_directory = "/checkpoints";
+  }
+
+  void BeginService(bool sessions_expire) {
+    service_.emplace(&timers_, random_.Next(), sessions_expire,
+                     ServiceCallers::Hooks{std::bind_front(&SupervisedQuorum::Fail, &quorum_),
+                                           [this](const std::string& what) { ++result_.marks[what]; }});
+    CallService();
+  }
+
+  void CallService() {
+    scheduler_.After(UpTo(50), EventKind::kClient, Scheduler::kNobody, [this] { CallService(); });
+    const int index = Below(all_);
+    if (is_calling_ && Running(index) != nullptr) service_->Call(NodeId(index), *Running(index));
+  }
+
+  void ExpectService() {
+    service_->ForgetSuccesses();
+    Expect("a fenced and a numbered write succeed", [&] { return service_->HaveSucceeded(); });
+  }
+
+  // Any write would make the leader ask for its timers again, so only a quiet quorum shows one that is lost.
+  void ExpectTimersToOutlastLeader() {
+    RunFor(absl::Seconds(1));
+    if (!Fine()) return;
+    const int leader = timers_.LastLeader().value();
+    const int way = Below(5);
+    if (way == 0) Kill(leader);
+    if (way == 1) Freeze(leader);
+    if (way == 2) Running(leader)->TransferLeadership(std::nullopt, absl::Seconds(5), nullptr);
+    for (int i = 0; i < all_ && way == 3; ++i) Kill(i);
+    Expect(
+        "the timers fire", [&] { return timers_.HasFiredAll(); }, "I-114");
+    RunFor(absl::Seconds(2));  // ticks that go on show here
+  }
+
+  const bool coordinates_;
+  const bool has_databases_;
   RunHooks hooks_;
   Scheduler scheduler_;
   Xoshiro random_;
@@ -384,6 +449,12 @@ class WritersRun {
   const int all_ = deployment_.voters;
   RunResult result_;
   std::map<int, PlaceCounter> counters_;
+  TimerLedger timers_{{.now = [this] { return scheduler_.now(); },
+                       .fail = [this](const std::string& what) { quorum_.Fail("I-114", what); },
+                       .count = [this](const std::string& what) { ++result_.marks[what]; }}};
+  std::map<int, std::unique_ptr<StateMachine>> timed_;
+  std::map<int, SimulatedDatabase> databases_;
+  std::optional<ServiceCallers> service_;
   std::map<std::string, size_t> places_;
   std::vector<absl::Time> times_ = {absl::InfinitePast()};  // by place
   std::set<std::string> refused_ = {"bad"};
@@ -400,6 +471,12 @@ class WritersRun {
 
 }  // namespace
 
-RunResult RunWriters(uint64_t seed, const RunOptions& options) { return WritersRun(seed, options).Go(); }
+RunResult RunWriters(uint64_t seed, const RunOptions& options) {
+  return WritersRun(seed, options, /*coordinates=*/false).Go();
+}
+
+RunResult RunCoordination(uint64_t seed, const RunOptions& options) {
+  return WritersRun(seed, options, /*coordinates=*/true).Go();
+}
 
 }  // namespace quorate::testing::simulator

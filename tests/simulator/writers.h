@@ -12,6 +12,8 @@
 namespace quorate::testing::simulator {
 
 RunResult RunWriters(uint64_t seed, const RunOptions& options);
+// The same with ServiceCallers and timers, and in half of the seeds with the state on disk (I-112, I-113, I-114).
+RunResult RunCoordination(uint64_t seed, const RunOptions& options);
 
 }  // namespace quorate::testing::simulator
 

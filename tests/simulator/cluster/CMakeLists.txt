@@ -4,7 +4,8 @@ add_library(quorate_cluster_simulator STATIC
   key_ledger.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc operator.cc plan.cc producer.cc
   repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
   store.cc store_backups.cc store_damage.cc store_events.cc store_instance.cc store_ledger.cc store_load.cc
-  store_recoveries.cc transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc workload.cc)
+  store_recoveries.cc transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc workload.cc
+  ../timer_ledger.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
 
@@ -40,6 +41,7 @@ cluster_simulator_test(_workers_determinism 1,2 3..10 --workers --twice)
 cluster_simulator_test(_recoveries 1..6 7..30 --recoveries)
 cluster_simulator_test(_raft 2..9,2158,270104000857 10..40,143,362,527,576,2104,7343,270105000325,270105000349,270403000186,270403000590,270603000784 --raft)
 cluster_simulator_test(_raft_determinism 1 2..4 --raft --twice)
+cluster_simulator_test(_timers 1,2 3..8 --timers --twice)
 cluster_simulator_test(_operator 2..5 6..30 --operator)
 cluster_simulator_test(_operator_determinism 1 "" --operator --twice)
 

@@ -28,6 +28,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
   --workers           instead: ClusterMembers with flawed applications; odd seeds have Kafka's clients too
   --recoveries        instead: the cluster of --raft is recovered from intact, older and empty disks
   --raft              instead: ClusterMembers with a topic of Raft groups
+  --timers            the same, with state machines that schedule records
   --operator          the same, with an operator who does only what the probes allow
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
@@ -52,6 +53,7 @@ struct Arguments {
   bool far = false;
   bool workers = false;
   bool raft = false;
+  bool timers = false;
   bool has_operator = false;
   bool shrink = false;
   bool twice = false;
@@ -79,6 +81,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--far", &arguments.far},
                                                  {"--workers", &arguments.workers},
                                                  {"--raft", &arguments.raft},
+                                                 {"--timers", &arguments.timers},
                                                  {"--operator", &arguments.has_operator},
                                                  {"--shrink", &arguments.shrink},
                                                  {"--twice", &arguments.twice},
@@ -106,9 +109,10 @@ Plan PlanOf(uint64_t seed, const Arguments& arguments) {
   if (arguments.far) return DrawFarPlan(seed);
   if (arguments.workers) return DrawWorkersPlan(seed);
   if (arguments.has_operator) return DrawOperatorPlan(seed);
-  if (arguments.raft) {
+  if (arguments.raft || arguments.timers) {
     Plan plan = DrawRaftPlan(seed);
     AddStoredState(&plan);
+    plan.has_timers = arguments.timers;
     return plan;
   }
   Plan plan = DrawPlan(seed);

@@ -403,7 +403,7 @@ std::string Describe(const Plan& plan) {
   std::string text =
       absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
                    plan.transactions ? " transactions" : "", plan.shards ? " shards" : "", plan.shares ? " shares" : "",
-                   plan.moves ? " moves" : "", plan.has_databases ? " databases" : "",
+                   plan.moves ? " moves" : "", plan.has_databases ? " databases" : "", plan.has_timers ? " timers" : "",
                    kSetups[static_cast<size_t>(plan.voter_setup)], plan.founding_needs_all ? " founding=all" : "",
                    plan.supervised ? " supervised" : "", " directories=", plan.data_directories,
                    " session=", absl::FormatDuration(plan.options.broker_session_timeout),

@@ -167,6 +167,7 @@ struct Plan {
   bool raft = false;              // RunStore does
   bool has_operator = false;      // RunOperator does instead
   bool has_databases = false;     // the Raft groups' state machines are DiskStateMachines
+  bool has_timers = false;        // they schedule records
   bool damages_replicas = false;  // and so the groups scrub often
   bool has_kafka_clients = true;
   bool ends_after_recovery = false;

@@ -28,7 +28,7 @@ std::string NodesText(const ReplicaList& nodes) {
 Store::Store(Cluster* cluster)
     : cluster_(cluster),
       random_(cluster->plan().seed + 4),
-      ledger_(&cluster->report()),
+      ledger_(&cluster->report(), cluster->plan().has_timers ? &cluster->scheduler() : nullptr),
       ticks_(&cluster->scheduler(), &gate_) {
   DeclaredTopic topic{.name = kStoreTopic};
   topic.partitions = Pick(random_, {1, 2, 2, 3});

@@ -51,11 +51,13 @@ class StoreEvents {
     store_.set_traffic(false);
     store_.Require("leaves-nothing", [this] { return store_.Leftover(); });
     for (const PartitionId& id : store_.Partitions()) store_.RequireService("writable", id, store_.At(AnyHosts(1)[0]));
+    if (!report_.failed() && cluster_.plan().has_timers) FailOverQuietly();
     if (!report_.failed() && seed % 6 == 4) {
       const int factor = Pick(random_, {2, 10});
       CheckOverload(cluster_, store_, store_.At(AnyHosts(1)[0]), factor);
     }
     if (!report_.failed()) ServeWithoutControllers();
+    if (cluster_.plan().has_timers) RequireTimers();
   }
 
  private:
@@ -282,6 +284,28 @@ class StoreEvents {
                               [&chosen](const absl::Status& done) { chosen.Check("recovers", done); });
     }
     store_.AwaitAssignments();
+  }
+
+  void RequireTimers() {
+    store_.Require("timers-fire", [this] {
+      for (const PartitionId& id : store_.Partitions()) {
+        const StoreLedger::Group& group = store_.ledger().At(id);
+        if (!group.timers->HasFiredAll()) return "a timer of " + group.name + " doesn't fire";
+      }
+      return std::string();
+    });
+  }
+
+  // Any write would make a leader ask for its timers again, so only a quiet partition shows one that is lost.
+  void FailOverQuietly() {
+    report_.Trace("PHASE quiet failover");
+    Pause({1000, 4000});
+    const NodeId leader = store_.ledger().At(store_.Partitions().front()).timers->LastLeader();
+    const EventKind fault = Pick(random_, {kCrash, kPowerLossAll, kGracefulStop, kPause, kIsolate, kReassign, kHeal});
+    Apply(fault, store_.At(leader.value()));
+    Pause({1000, 12'000});
+    store_.AwaitAssignments();
+    RequireTimers();
   }
 
   // All instances lose power, and return without a quorum of controllers.

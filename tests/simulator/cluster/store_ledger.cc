@@ -69,20 +69,29 @@ class StoreLedger::Counter final : public StateMachine {
 
 StoreLedger::Group& StoreLedger::At(const PartitionId& id) {
   const auto [entry, is_new] = groups_.try_emplace(id);
-  if (is_new) {
-    entry->second.name = absl::StrCat(id.topic.ToString(), "-", id.partition);
-    entry->second.listed_after = recoveries_;
-  }
-  return entry->second;
+  Group& group = entry->second;
+  if (!is_new) return group;
+  group.name = absl::StrCat(id.topic.ToString(), "-", id.partition);
+  group.listed_after = recoveries_;
+  if (timer_clock_ == nullptr) return group;
+  group.timers = std::make_unique<testing::simulator::TimerLedger>(testing::simulator::TimerLedger::Hooks{
+      .now = [this] { return timer_clock_->Now(); },
+      .fail = [this, &group](const std::string& what) { report_->Violate("ticks-fit", group.name + ": " + what); },
+      .count = [this](const std::string& what) { report_->Count(what); }});
+  return group;
 }
 
 ReplicaMachine StoreLedger::MakeMachine(const ReplicaInfo& replica, FileSystem* files) {
-  if (files == nullptr) return std::make_unique<Counter>(this, &At(replica.id));
-  const auto counter = std::make_shared<Counter>(this, &At(replica.id));
-  // The database's function keeps the counter alive. A counter needs no offset.
-  ReplicaMachine made = std::make_unique<testing::simulator::SimulatedDatabase>(counter.get(), files, replica.directory,
-                                                                                [counter] { return Offset(0); });
-  made.query = [counter](absl::string_view question) { return counter->Query(question); };
+  Group& group = At(replica.id);
+  auto own = std::make_unique<Counter>(this, &group);
+  Counter* const counter = own.get();
+  ReplicaMachine made = std::move(own);
+  if (group.timers != nullptr) made.machine = group.timers->Wrap(counter, replica.node, std::move(made.machine));
+  if (files == nullptr) return made;
+  // The database's function keeps the state alive. A counter needs no offset.
+  const std::shared_ptr<StateMachine> state = std::move(made.machine);
+  made.machine = std::make_unique<testing::simulator::SimulatedDatabase>(state.get(), files, replica.directory,
+                                                                         [state] { return Offset(0); });
   report_->Count("databases opened");
   return made;
 }

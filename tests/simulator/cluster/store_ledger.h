@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -16,6 +17,7 @@
 #include "absl/functional/function_ref.h"
 #include "quorate/cluster_member.h"
 #include "simulator/cluster/report.h"
+#include "simulator/timer_ledger.h"
 
 namespace quorate::cluster_simulator {
 
@@ -48,12 +50,14 @@ class StoreLedger {
     int listed_after = 0;          // the metadata had the topic after so many recoveries
     // Founders that hadn't begun when a recovery forgot the topic, and haven't been replaced since.
     std::set<ReplicaKey> forgotten_founders;
+    std::unique_ptr<testing::simulator::TimerLedger> timers;  // null without them
     bool is_topic_deleted = false;
     bool has_lost_replica = false;
     bool is_recovered = false;  // by the operator, which may lose writes; only its progress is checked from then on
   };
 
-  explicit StoreLedger(Report* report) : report_(report) {}
+  // With `timer_clock`, the state machines have timers.
+  StoreLedger(Report* report, Clock* timer_clock) : report_(report), timer_clock_(timer_clock) {}
 
   // With `files`, the state is a database on them.
   ReplicaMachine MakeMachine(const ReplicaInfo& replica, FileSystem* files);
@@ -94,6 +98,7 @@ class StoreLedger {
   void OnAnswer(const std::string& record, const std::string& answer, const std::map<PartitionId, size_t>& floors);
 
   Report* const report_;
+  Clock* const timer_clock_;
   std::map<PartitionId, Group> groups_;
   std::set<std::string> applied_;
   std::set<std::string> refused_;

@@ -1,7 +1,7 @@
 # The objects with hooks and seeded bugs come before the libraries, so the linker never uses their normal versions.
 quorate_simulated(quorate_multiraft_simulated PARTS_OF multiraft DEPENDS quorate::multiraft)
 add_executable(quorate-host-sim sim_checks.cc sim_faults.cc sim_load.cc sim_main.cc sim_sickness.cc sim_world.cc
-  budget_scenes.cc budget_world.cc
+  budget_scenes.cc budget_world.cc ../service_callers.cc ../timer_ledger.cc
   ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc
   $<TARGET_OBJECTS:quorate_simulated> $<TARGET_OBJECTS:quorate_multiraft_simulated>)
 target_compile_definitions(quorate-host-sim PRIVATE QUORATE_SIMULATION)
@@ -24,6 +24,10 @@ set_tests_properties(host_simulator_mutants PROPERTIES LABELS "simulator;mutants
 set_tests_properties(host_simulator_long PROPERTIES LABELS "simulator;long")
 quorate_timeout("host_simulator_large_push;host_simulator_taken_disk" 600)
 quorate_timeout("host_simulator;host_simulator_fetches;host_simulator_long;host_simulator_mutants" 600)
+
+add_test(NAME host_simulator_coordination COMMAND quorate-host-sim --coordination --first 1 --last 3 --twice)
+set_tests_properties(host_simulator_coordination PROPERTIES LABELS simulator)
+quorate_timeout(host_simulator_coordination 600)
 
 add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
 add_test(NAME host_simulator_slow_voter COMMAND quorate-host-sim --sick --first 7349)

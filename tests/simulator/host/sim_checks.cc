@@ -108,9 +108,31 @@ void CheckWaking(World& world) {
   AwaitEach(world, "doesn't wake", kFailover, [&](int group) { return world.LeaderOf(group).has_value(); });
 }
 
+// A leader waits for its own clock, and the clocks have drifted apart.
+void AwaitTimers(World& world) {
+  if (!world.coordinates()) return;
+  const auto [slowest, fastest] =
+      std::ranges::minmax_element(world.hosts, {}, [](const SimHost& sim) { return sim.machine->clock()->WallNow(); });
+  const absl::Duration skew = fastest->machine->clock()->WallNow() - slowest->machine->clock()->WallNow();
+  AwaitEach(world, "breaks I-114: a timer doesn't fire", skew + simulator::TimerLedger::kLease + 2 * kFailover,
+            [&](int group) { return world.groups[group].stories.back().timers->HasFiredAll(); });
+}
+
+// Each group falls asleep with a lease that has yet to run out.
+void RenewLeases(World& world) {
+  if (!world.coordinates()) return;
+  WriteToEach(world);
+  AwaitEach(world, "doesn't sleep before its timer", kRecovery, [&](int group) { return Sleeps(world, group); });
+  for (const SimGroup& group : world.groups) {
+    if (!group.stories.back().timers->HasFiredAll()) world.Count("asleep with a timer");
+  }
+}
+
 void CheckHistories(World& world) {
   for (int group = 0; group < world.group_count(); ++group) {
     for (const Story& story : world.groups[group].stories) {
+      if (story.callers != nullptr && story.callers->open_calls() > 0)
+        return world.Fail(absl::StrCat("a write to group ", group, " never ends"));
       const testing::LinearizabilityVerdict verdict = CheckLinearizable(story.operations, testing::RegisterModel());
       if (!verdict.decided) return world.Fail(absl::StrCat("the check of group ", group, " gave up"));
       if (!verdict.linearizable)
@@ -170,14 +192,19 @@ void CheckRecovery(World& world) {
   Heal(world);
   AwaitEach(world, "doesn't recover", kRecovery, [&](int group) { return world.IsHealthy(group); });
   WriteToEach(world);
+  AwaitTimers(world);
   CheckIdle(world);
+  RenewLeases(world);
   // A restart shows whether the disks have all that the groups remember.
   for (int host = 0; host < world.host_count() && world.failure.empty(); ++host) {
     world.Kill(host, testing::Survival::kRandom, false, absl::ZeroDuration());
   }
   AwaitEach(world, "doesn't restart", kRecovery,
             [&](int group) { return world.IsHealthy(group) && Sleeps(world, group); });
+  AwaitTimers(world);
+  RenewLeases(world);
   if (world.failure.empty()) CheckWaking(world);
+  AwaitTimers(world);
   WriteToEach(world);
   if (world.failure.empty()) CheckHistories(world);
 }

@@ -21,9 +21,10 @@ struct Verdict {
   uint64_t trace = 0;
 };
 
+template <bool kCoordinates>
 Verdict RunSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* counts) {
   simulator::RunHooks hooks(seed, /*buggify=*/seed % 2 == 0, bug);
-  World world(seed, verbose);
+  World world(seed, verbose, {.coordinates = kCoordinates});
   RunFaults(world, absl::Seconds(60));
   hooks.StopBuggify();
   CheckRecovery(world);
@@ -76,14 +77,16 @@ int FindSeededBugs() {
       {"Q-04", "the cleaner frees a vote without copying it"},
       {"Q-05", "the cleaner frees the batches of the last old block without copying them"},
       {"Q-06", "the cleaner frees a log's start without copying it"},
+      {"W-72", "a new leader doesn't ask for its timers"},
   };
   int survivors = 0;
   for (const auto& [bug, mistake] : mutants) {
     std::map<std::string, int64_t> counts;
     std::string failure;
     uint64_t seed = 0;
-    while (failure.empty() && seed < kSeedsPerBug) failure = RunSeed(++seed, bug, false, &counts).failure;
-    if (!RunSeed(seed, "", false, &counts).failure.empty()) failure.clear();  // it fails without the bug too
+    const auto run = bug[0] == 'W' ? RunSeed<true> : RunSeed<false>;
+    while (failure.empty() && seed < kSeedsPerBug) failure = run(++seed, bug, false, &counts).failure;
+    if (!run(seed, "", false, &counts).failure.empty()) failure.clear();  // it fails without the bug too
     survivors += failure.empty() ? 1 : 0;
     const std::string outcome = failure.empty() ? "survives" : absl::StrCat("is found by seed ", seed, " ", failure);
     std::printf("%s (%s) %s\n", bug, mistake, outcome.substr(0, outcome.find('\n')).c_str());
@@ -91,7 +94,7 @@ int FindSeededBugs() {
   return survivors;
 }
 
-int RunSeeds(decltype(&RunSeed) run, uint64_t first, uint64_t last, bool twice, bool verbose) {
+int RunSeeds(decltype(&RunSickSeed) run, uint64_t first, uint64_t last, bool twice, bool verbose) {
   std::map<std::string, int64_t> counts;
   int failures = 0;
   for (uint64_t seed = first; seed <= last; ++seed) {
@@ -116,6 +119,7 @@ int main(int argc, char** argv) {
   bool twice = false;
   bool verbose = false;
   bool mutants = false;
+  bool coordination = false;
   bool sick = false;
   bool budgets = false;
   bool load = false;
@@ -126,6 +130,7 @@ int main(int argc, char** argv) {
   parser.Add("--last", &last, "the last seed; default: the first");
   parser.Add("--twice", &twice, "checks that a seed repeats exactly");
   parser.Add("--verbose", &verbose, "prints the faults and the hosts' logs");
+  parser.Add("--coordination", &coordination, "adds timers, and writes that name an epoch or an id");
   parser.Add("--sick", &sick, "runs one lasting ailment instead of random faults, and checks how the groups cope");
   parser.Add("--budgets", &budgets, "runs a scene with small disks and budgets instead, and checks each bound");
   parser.Add("--load", &load, "runs an overload or a slow state machine instead, and checks which writes succeed");
@@ -134,7 +139,8 @@ int main(int argc, char** argv) {
   parser.Add("--mutants", &mutants, "checks that each seeded bug is found");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   namespace sim = quorate::multiraft::sim;
-  auto run = budgets ? sim::RunBudgetSeed : sick ? sim::RunSickSeed : sim::RunSeed;
+  auto run = budgets ? sim::RunBudgetSeed : sick ? sim::RunSickSeed : sim::RunSeed<false>;
+  if (coordination) run = sim::RunSeed<true>;
   if (load) run = sim::RunLoadSeed<false>;
   if (large_load) run = sim::RunLoadSeed<true>;
   if (uneven_load) run = sim::RunUnevenSeed;

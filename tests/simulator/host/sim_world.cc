@@ -39,7 +39,11 @@ class SimLog final : public LogSink {
 }  // namespace
 
 World::World(uint64_t seed, bool verbose, Shape shape)
-    : random(seed), scheduler(seed), verbose_(verbose), has_appliers_(shape.has_appliers) {
+    : random(seed),
+      scheduler(seed),
+      verbose_(verbose),
+      has_appliers_(shape.has_appliers),
+      coordinates_(shape.coordinates) {
   const auto one_in = [this](uint64_t n) { return random.Below(n) == 0; };
   const auto permille = [&](uint64_t most) { return static_cast<uint32_t>(one_in(3) ? random.Below(most) : 0); };
   hosts.resize(shape.hosts > 0 ? shape.hosts : 3 + random.Below(3));
@@ -91,6 +95,7 @@ World::World(uint64_t seed, bool verbose, Shape shape)
     groups[group].id = ClusterId(Uuid(7, 1000 + static_cast<uint64_t>(group)));
     AddStory(group);
     for (int client = 0; client < kClientsPerGroup; ++client) RunClient(group);
+    if (coordinates_) RunServiceCallers(group);
   }
 }
 
@@ -238,6 +243,16 @@ void World::AddStory(int group) {
   for (size_t i = order.size(); i > 1; --i) std::swap(order[i - 1], order[random.Below(i)]);
   order.resize(order.size() == 5 && random.Below(4) == 0 ? 5 : 3);
   groups[group].stories.push_back({.founders = order});
+  if (!coordinates_) return;
+  const auto fail = [this, group](const std::string& invariant, const std::string& what) {
+    Fail(absl::StrCat("group ", group, " breaks ", invariant, ": ", what));
+  };
+  const auto count = std::bind_front(&World::Count, this);
+  Story& story = groups[group].stories.back();
+  story.timers = std::make_unique<simulator::TimerLedger>(
+      simulator::TimerLedger::Hooks{[this] { return scheduler.now(); }, std::bind_front(fail, "I-114"), count});
+  story.callers = std::make_unique<simulator::ServiceCallers>(
+      story.timers.get(), random.Next(), /*sessions_may_expire=*/false, simulator::ServiceCallers::Hooks{fail, count});
 }
 
 void World::Reconcile(int host, int group) {
@@ -279,7 +294,7 @@ void World::Open(int host, int group, uint32_t generation) {
     return sim.host == nullptr || sim.has_disk_error || sim.files->crashed() || sim.is_stopping;
   };
   CheckVote(host, group, generation);
-  OpenReplica replica{generation, std::make_unique<Register>(), nullptr};
+  OpenReplica replica{generation, std::make_unique<Register>(), nullptr, nullptr};
   replica.state->takes_snapshots = takes_snapshots_;
   replica.state->promises = applies_inline_;
   replica.state->on_applied = [this, story, host, group](Offset offset, uint64_t hash) {
@@ -287,7 +302,8 @@ void World::Open(int host, int group, uint32_t generation) {
     if (story().hashes.emplace(offset, hash).first->second == hash) return;
     Fail(absl::StrCat("host ", host, " has another state of group ", group, " at offset ", offset.value()));
   };
-  GroupDependencies dependencies{.state_machine = replica.state.get()};
+  if (coordinates_) replica.timed = story().timers->Wrap(replica.state.get(), NodeId(host));
+  GroupDependencies dependencies{.state_machine = coordinates_ ? replica.timed.get() : replica.state.get()};
   dependencies.on_fault = [this, is_excused, host, group](const absl::Status& cause) {
     if (!is_excused() || absl::StrContains(cause.message(), "broken invariant"))
       Fail(absl::StrCat("group ", group, " halts on host ", host, ": ", cause.message()));
@@ -340,6 +356,16 @@ void World::RunClient(int group) {
     std::string input = "read";
     if (kind > 0) input = absl::StrCat(kind == 1 ? absl::StrCat("cas ", expected) : "write", " ", ++last_value_);
     Call(group, input, [this, group](bool) { RunClient(group); });
+  });
+}
+
+void World::RunServiceCallers(int group) {
+  After(Draw(absl::Milliseconds(200)), [this, group] {
+    if (!clients_run) return;
+    RunServiceCallers(group);
+    const auto host = static_cast<int>(random.Below(hosts.size()));
+    QuorumNode* const node = NodeOf(host, group);
+    if (node != nullptr && !groups[group].is_quiet) groups[group].stories.back().callers->Call(NodeId(host), *node);
   });
 }
 

@@ -13,6 +13,8 @@
 #include "multiraft/host.h"
 #include "multiraft/register.h"
 #include "quorate/testing/linearizability.h"
+#include "simulator/service_callers.h"
+#include "simulator/timer_ledger.h"
 #include "support/timed_apply.h"
 #include "testing/sim_file_system.h"
 #include "testing/simulator/machine.h"
@@ -26,6 +28,7 @@ namespace simulator = testing::simulator;
 struct OpenReplica {
   uint32_t generation = 0;
   std::unique_ptr<Register> state;
+  std::unique_ptr<StateMachine> timed;  // wraps `state`, with Shape::coordinates
   std::unique_ptr<QuorumNode> node;
 };
 
@@ -67,6 +70,9 @@ struct Story {
   std::map<Offset, uint64_t> hashes = {};
   std::map<Epoch, int> leaders = {};
   std::map<DirectoryId, Epoch> led = {};  // so the replica has stored a vote of that epoch
+  // Both are null without Shape::coordinates.
+  std::unique_ptr<simulator::TimerLedger> timers = {};
+  std::unique_ptr<simulator::ServiceCallers> callers = {};
 };
 
 struct SimGroup {
@@ -89,7 +95,8 @@ struct Shape {
   size_t groups = 0;
   bool has_usual_groups = false;  // with the default credit, and fewer snapshots
   bool has_appliers = false;
-  bool has_pool = false;  // the host's own tasks queue in SimHost::apply too
+  bool has_pool = false;     // the host's own tasks queue in SimHost::apply too
+  bool coordinates = false;  // the groups have timers and ServiceCallers
 };
 
 class World {
@@ -125,6 +132,7 @@ class World {
   [[nodiscard]] bool IsHealthy(int group) const;
   [[nodiscard]] std::string Report(int group) const;
   [[nodiscard]] bool applies_inline() const { return applies_inline_; }
+  [[nodiscard]] bool coordinates() const { return coordinates_; }
   [[nodiscard]] int host_count() const { return static_cast<int>(hosts.size()); }
   [[nodiscard]] int group_count() const { return static_cast<int>(groups.size()); }
 
@@ -148,10 +156,12 @@ class World {
   void CheckVote(int host, int group, uint32_t generation);
   void OnGroupEvent(int host, const GroupEvent& event);
   void RunClient(int group);
+  void RunServiceCallers(int group);
   void Call(int group, std::string input, absl::AnyInvocable<void(bool) &&> done, size_t padding = 0);
 
   const bool verbose_;
   const bool has_appliers_;
+  const bool coordinates_;
   QuorumOptions group_options_;
   bool takes_snapshots_ = true;
   bool applies_inline_ = false;
