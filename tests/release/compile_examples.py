@@ -31,12 +31,13 @@ def main() -> None:
                 print(f"skipped: the examples of {release}, because this checkout lacks commit {commit}")
                 continue
             subprocess.run(["tar", "-x", "-C", temporary], input=archive.stdout, check=True)
+            adapters = f"-I{temporary}/{release}/examples/custom_adapters"  # embedded_kafka uses them too
             for source in sorted(Path(temporary, release).rglob("*.cc")):
                 text = "".join(file.read_text() for file in [source, *sorted(source.parent.glob("*.h"))])
                 if text in seen or '#include "quorate/' not in text:
                     continue
                 seen.add(text)
-                if subprocess.call([*command, "-fsyntax-only", "-include", common, source]) != 0:
+                if subprocess.call([*command, adapters, "-fsyntax-only", "-include", common, source]) != 0:
                     failed.append(str(source.relative_to(temporary)))
     if failed:
         sys.exit(f"today's headers break {', '.join(failed)}")
