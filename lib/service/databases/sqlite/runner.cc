@@ -215,7 +215,9 @@ void SqlRunner::RunScript(const std::string& text, OnRow on_row, OnRow before_st
     scope_ = &scope;
     if (!scope.verdict().ok()) break;
     bool has_run = false;
+    codes_.Begin();  // outside of the count, since only a new connection runs its statement
     limit.Count([&] { has_run = Step(statement.get(), on_row); });
+    codes_.End();
     if (!has_run) Blame(scope);
   }
   scope.keyword = outer_keyword;
@@ -257,12 +259,12 @@ absl::StatusOr<bool> SqlRunner::FindsOwn(const std::string& text) {
 }
 
 void SqlRunner::FlushVirtualTables(SqlScope& scope) {
-  scope.fault.Update(RunOwn("SAVEPOINT quorate_record"));
-  if (scope.fault.ok()) Release(scope);
+  BeginFlushingSavepoint(scope);
+  if (scope.verdict().ok()) scope.fault = RunOwn("RELEASE quorate_flush");
 }
 
-void SqlRunner::Release(SqlScope& scope) {
-  const std::string text = "RELEASE quorate_record";
+void SqlRunner::BeginFlushingSavepoint(SqlScope& scope) {
+  const std::string text = "SAVEPOINT quorate_flush";
   SqliteStatement statement = own_.Take(text);
   if (statement == nullptr) statement = PrepareSqlite(db_, text.c_str());
   if (statement == nullptr || !Step(statement.get(), [](sqlite3_stmt*) {})) return Blame(scope);

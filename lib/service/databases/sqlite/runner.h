@@ -42,10 +42,10 @@ class SqlRunner {
 
   // As RunOwn, for a query.
   absl::StatusOr<bool> FindsOwn(const std::string& text);
-  // Releases the savepoint quorate_record. Full-text indexes write their changes only then, so that can still refuse
-  // `scope`. The savepoint is gone in any case.
-  void Release(SqlScope& scope);
-  // Has the same effect on the indexes, outside of a record.
+  // Full-text indexes write their changes only when a savepoint begins or the transaction commits. This makes them
+  // write now, while an error can still refuse `scope`. It leaves a savepoint, unless it fails.
+  void BeginFlushingSavepoint(SqlScope& scope);
+  // The same without a savepoint.
   void FlushVirtualTables(SqlScope& scope);
   [[nodiscard]] ExtendedSqlCodes& codes() { return codes_; }
 

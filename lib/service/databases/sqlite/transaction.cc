@@ -19,9 +19,10 @@ bool ViolatesDeferredKey(sqlite3* db) {
 
 constexpr char kUsedUpCounters[] = "FROM main.sqlite_sequence WHERE CAST(seq AS INTEGER) = 9223372036854775807";
 
+// Also true if the schema can't be read, so that the query which follows reports that.
 bool HasSqlCounters(sqlite3* db) {
   return sqlite3_table_column_metadata(db, "main", "sqlite_sequence", nullptr, nullptr, nullptr, nullptr, nullptr,
-                                       nullptr) == SQLITE_OK;
+                                       nullptr) != SQLITE_ERROR;
 }
 
 }  // namespace
@@ -85,10 +86,12 @@ absl::StatusOr<bool> SharedTransaction::HasUsedUpCounter() {
 }
 
 absl::Status SharedTransaction::KeepRecord(SqlScope& scope) {
-  runner_->Release(scope);
+  runner_->BeginFlushingSavepoint(scope);
   if (!scope.fault.ok()) return scope.fault;
-  if (scope.refusal.ok()) return scope.has_rolled_back ? runner_->ReconnectVirtualTables() : absl::OkStatus();
-  return IsInTransaction(db_) ? runner_->RunOwn("ROLLBACK") : absl::OkStatus();
+  // An index whose write has failed is in no state to go on.
+  if (!scope.refusal.ok()) return IsInTransaction(db_) ? runner_->RunOwn("ROLLBACK") : absl::OkStatus();
+  const absl::Status released = runner_->RunOwn("RELEASE quorate_record");
+  return released.ok() && scope.has_rolled_back ? runner_->ReconnectVirtualTables() : released;
 }
 
 absl::Status SharedTransaction::UndoRecord(bool has_changed_rows) {
