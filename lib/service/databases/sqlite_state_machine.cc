@@ -29,11 +29,13 @@ SqliteOptions CompleteSqliteOptions(SqliteOptions options) {
   return options;
 }
 
-// Fills in the settings and the warnings. A released program may have got along with a pragma, and so still starts.
+// A released program may have got along with a fault of its set_up, and so only gets a warning.
+bool MustHaveSoundSetUp(const SqliteOptions& options) { return options.rules_2_from <= std::ssize(options.migrations); }
+
+// Fills in the settings and the warnings.
 absl::Status InspectSqliteSetUp(sqlite3* db, const SqliteOptions& options, OpenedDatabase* opened) {
-  const bool has_rules_2 = options.rules_2_from <= std::ssize(options.migrations);
   for (databases::BreakingPragma& pragma : databases::FindBreakingPragmas(db)) {
-    if (pragma.is_fatal || has_rules_2) return absl::InvalidArgumentError(pragma.message);
+    if (pragma.is_fatal || MustHaveSoundSetUp(options)) return absl::InvalidArgumentError(pragma.message);
     opened->warnings.push_back(std::move(pragma.message));
   }
   if (options.migrations.empty()) {
@@ -206,6 +208,10 @@ absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
   if (note->empty() && *has_data) status = sqlite_->migrations.AdoptExistingData();
   if (!status.ok()) return status;
   OpenedDatabase opened = sqlite_->from_set_up;
+  if (absl::Status same = sqlite_->first_schema.CheckPragmas(); !same.ok()) {
+    if (!absl::IsFailedPrecondition(same) || MustHaveSoundSetUp(sqlite_options_)) return same;
+    opened.warnings.emplace_back(same.message());
+  }
   opened.note = note->empty() ? "" : note->front()[0];
   opened.has_data = *has_data;
   if (applied_migrations() > 0 && sqlite_->transaction.HasUsedUpCounter().value_or(false)) {

@@ -285,10 +285,28 @@ TEST_CASE("A pragma that breaks the adapter is named at the start") {
   }
 }
 
+TEST_CASE("A database notices that set_up has changed a pragma") {
+  const testing::TempDir root;
+  const auto run = [&](const char* pragma, int32_t from) {
+    SqlReplica replica(
+        {.directory = root.path(), .migrations = {"", ""}, .set_up = SetUpWith(pragma), .rules_2_from = from});
+    const absl::StatusOr<OpenedDatabase> opened = replica.Open();
+    if (!opened.ok()) return opened.status().ToString();
+    REQUIRE(replica.Migrate(1) == "");
+    return absl::StrJoin(opened->warnings, "");
+  };
+  const char* const changed = "PRAGMA recursive_triggers = ON";
+  CHECK(run("", 2) == "");
+  CHECK(run("PRAGMA cache_size = 9", 2) == "");
+  CHECK_THAT(run(changed, 2), matchers::Contains("FAILED_PRECONDITION") && matchers::Contains("recursive_triggers"));
+  CHECK(run(changed, INT32_MAX).starts_with("SQLite: SqliteOptions::set_up leaves"));
+  CHECK(run(changed, 2) == "");
+}
+
 TEST_CASE("SQLite's settings show what set_up has done, and nothing of the data") {
   const testing::TempDir root;
-  const auto settings = [&](SqliteOptions options) {
-    options.directory = root.path();
+  const auto settings = [&](SqliteOptions options, const char* name = "usual") {
+    options.directory = root / name;
     options.migrations = {"CREATE VIRTUAL TABLE f USING fts5 (a); PRAGMA recursive_triggers = ON"};
     options.rules_2_from = 1;
     SqlReplica replica(options);
@@ -300,12 +318,15 @@ TEST_CASE("SQLite's settings show what set_up has done, and nothing of the data"
   const auto usual = settings({});
   CHECK(settings({.set_up = SetUpWith("PRAGMA cache_size = 9; PRAGMA foreign_keys = ON")}) == usual);
   CHECK(settings({.client_steps_max = 9}).at("client_steps_max") == "9");
-  const auto changed = settings({.set_up = [](sqlite3* db) {
-    sqlite3_limit(db, SQLITE_LIMIT_LENGTH, 9000);
-    const auto nothing = [](sqlite3_context*, int, sqlite3_value**) {};
-    sqlite3_create_function(db, "mine", 2, SQLITE_UTF8, nullptr, nothing, nullptr, nullptr);
-    return SetUpWith("PRAGMA recursive_triggers = ON; PRAGMA case_sensitive_like = ON")(db);
-  }});
+  const auto changed =
+      settings({.set_up =
+                    [](sqlite3* db) {
+                      sqlite3_limit(db, SQLITE_LIMIT_LENGTH, 9000);
+                      const auto nothing = [](sqlite3_context*, int, sqlite3_value**) {};
+                      sqlite3_create_function(db, "mine", 2, SQLITE_UTF8, nullptr, nothing, nullptr, nullptr);
+                      return SetUpWith("PRAGMA recursive_triggers = ON; PRAGMA case_sensitive_like = ON")(db);
+                    }},
+               "changed");
   for (const char* name : {"PRAGMA recursive_triggers", "PRAGMA case_sensitive_like", "SQLITE_LIMIT_LENGTH"}) {
     CHECK(changed.at(name) != usual.at(name));
   }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "service/databases/sqlite/digest.h"
+#include "service/databases/sqlite/settings.h"
 #include "service/databases/sqlite/tokens.h"
 
 namespace quorate::databases {
@@ -46,6 +47,7 @@ absl::Status FirstSchema::SetUp() {
     if (status.ok()) status = ExecSqlite(db_, "PRAGMA writable_schema = RESET");
     if (!status.ok()) return status;
   }
+  pragmas_ = SwitchablePragmasThatAreOn(db_);
   const absl::StatusOr<SqlRows> used =
       QuerySqlite(db_, "SELECT 1 FROM sqlite_schema WHERE name != 'quorate_note' UNION SELECT 1 FROM quorate_note");
   if (!used.ok() || !used->empty()) return used.status();
@@ -76,7 +78,24 @@ absl::Status FirstSchema::Check() {
                    options_->directory, " began with: \"", text, "\""));
 }
 
+absl::Status FirstSchema::CheckPragmas() {
+  if (options_->migrations.empty()) return absl::OkStatus();
+  const absl::StatusOr<SqlRows> stored = QuerySqlite(db_, "SELECT note FROM quorate_note WHERE id = 3");
+  if (!stored.ok()) return stored.status();
+  should_remember_pragmas_ = stored->empty() || stored->front()[0].text() != pragmas_;
+  if (stored->empty() || !should_remember_pragmas_) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "SQLite: SqliteOptions::set_up leaves these pragmas on: [", pragmas_, "], and the database in ",
+      options_->directory, " has run with [", stored->front()[0].text(),
+      "]. Members restart at different offsets, and would differ. Keep set_up as it was, and switch the pragma in a "
+      "migration"));
+}
+
 absl::Status FirstSchema::Remember() {
+  if (std::exchange(should_remember_pragmas_, false)) {
+    absl::Status stored = QuerySqlite(db_, "REPLACE INTO quorate_note VALUES (3, ?)", {pragmas_}).status();
+    if (!stored.ok()) return stored;
+  }
   if (!std::exchange(should_remember_, false)) return absl::OkStatus();
   return QuerySqlite(db_, "REPLACE INTO quorate_note VALUES (2, ?)", {options_->schema}).status();
 }

@@ -6,8 +6,13 @@
 // and refuses a program with another. The text is row 2 of quorate_note, and is stored only together with a note:
 // release 0.5 takes the first row for the note, and its programs see no new table. Only the apply thread uses the
 // class.
+//
+// Row 3 does the same for the pragmas of SqliteOptions::set_up, in a program with migrations. Health compares those
+// only while they differ, and after a roll every member has switched at another offset.
 #ifndef QUORATE_SERVICE_DATABASES_SQLITE_FIRST_SCHEMA_H_
 #define QUORATE_SERVICE_DATABASES_SQLITE_FIRST_SCHEMA_H_
+
+#include <string>
 
 #include "quorate/sqlite_state_machine.h"
 #include "service/databases/sqlite/files.h"
@@ -22,6 +27,8 @@ class FirstSchema {
   absl::Status SetUp();
   // For each Open.
   absl::Status Check();
+  // For each Open. FailedPrecondition if set_up has changed a pragma. If the member goes on, it remembers the new ones.
+  absl::Status CheckPragmas();
   // For each Commit, in its transaction.
   absl::Status Remember();
   // As OpenedDatabase::has_data.
@@ -35,6 +42,8 @@ class FirstSchema {
   const SqliteOptions* const options_;
   bool has_just_run_ = false;
   bool should_remember_ = false;
+  std::string pragmas_;  // as set_up has left them
+  bool should_remember_pragmas_ = false;
 };
 
 }  // namespace quorate::databases

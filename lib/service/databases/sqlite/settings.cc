@@ -70,6 +70,7 @@ absl::Status SqlSwitches::Set(const std::string& name, bool on) {
 absl::Status SqlSwitches::Follow(absl::Span<const std::string> applied_migrations) {
   std::map<std::string, bool> wanted = originals_;
   for (const std::string& logged : applied_migrations) {
+    if (sqlite3_strlike("%pragma%", logged.c_str(), 0) != 0) continue;
     const MigrationText text(logged);
     if (!text.has_rules_2) continue;
     for (const std::vector<std::string>& tokens : SqlStatements(text.sql.c_str())) {
@@ -80,6 +81,14 @@ absl::Status SqlSwitches::Follow(absl::Span<const std::string> applied_migration
   absl::Status status;
   for (const auto& [name, on] : wanted) status.Update(Set(name, on));
   return status;
+}
+
+std::string SwitchablePragmasThatAreOn(sqlite3* db) {
+  std::string names;
+  for (const char* name : kSwitchablePragmas) {
+    if (SqlPragmaNumber(db, name) != 0) absl::StrAppend(&names, names.empty() ? "" : ",", name);
+  }
+  return names;
 }
 
 // Collations and modules are left out. SQLite adds to their lists as it reads a schema, so equal programs could differ.
