@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "quorate/query_answer.h"
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
 #include "quorate/tls.h"
@@ -48,6 +49,7 @@ struct RemoteClients {
   std::function<absl::StatusOr<std::string>(absl::string_view query)> query = {};
   // Needed only if the port isn't at the member's address in the list. The admin commands use it too.
   std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};
+  std::function<absl::StatusOr<QueryAnswer>(absl::string_view query)> deferrable_query = {};
 };
 
 // What QuorumMemberOptions::make_transport gets. The transport must enforce the last two, or fail if they are set.

@@ -34,6 +34,7 @@
 #include "quorate/environment.h"
 #include "quorate/limits.h"
 #include "quorate/log_sink.h"
+#include "quorate/query_answer.h"
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
 #include "quorate/tls.h"
@@ -77,6 +78,9 @@ struct ProposalServiceOptions {
   // False refuses the request with CLUSTER_AUTHORIZATION_FAILED. A forwarded proposal is judged by its proposer's
   // principal on both members. Called from several threads; it must not block. Null: everything is allowed.
   std::function<bool(const ProposalAccess& access)> authorize = {};
+  // Set it instead of `query` if a query may take long. It is called like that one, and may return a function, which
+  // computes the answer beside Apply (quorate/query_answer.h). That function ends with the node, not with Stop.
+  std::function<absl::StatusOr<QueryAnswer>(absl::string_view query)> deferrable_query = {};
 };
 
 class ProposalService {

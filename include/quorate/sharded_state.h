@@ -17,11 +17,13 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "quorate/metadata.h"
+#include "quorate/query_answer.h"
 #include "quorate/state_machine.h"
 
 namespace quorate {
@@ -36,6 +38,7 @@ struct ReplicaInfo {
 
 // What a factory returns. A std::unique_ptr to the application's own class converts to it, and that class's public
 // method Query then answers the queries. A pointer to a base class without the method gives a replica without queries.
+// Query returns a StatusOr<std::string>, or a StatusOr<QueryAnswer> if some answers are computed beside Apply.
 struct ReplicaMachine {
   ReplicaMachine() = default;
   template <typename Machine>
@@ -44,7 +47,12 @@ struct ReplicaMachine {
     constexpr bool kNamesQuery = requires { &Machine::Query; };
     constexpr bool kTakesQuestion = requires { made->Query(absl::string_view()); };
     if constexpr (kNamesQuery || kTakesQuestion) {
-      query = [target = made.get()](absl::string_view question) { return target->Query(question); };
+      auto ask = [target = made.get()](absl::string_view question) { return target->Query(question); };
+      if constexpr (std::is_assignable_v<decltype(query)&, decltype(ask)>) {
+        query = ask;
+      } else {
+        deferrable_query = ask;
+      }
     }
     machine = std::move(made);
   }
@@ -52,6 +60,8 @@ struct ReplicaMachine {
   std::unique_ptr<StateMachine> machine;
   // Runs between two calls of Apply, and must not change the state. An error or an exception fails only that query.
   std::function<absl::StatusOr<std::string>(absl::string_view question)> query;
+  // Likewise, and may return a function (quorate/query_answer.h). Set at most one of the two.
+  std::function<absl::StatusOr<QueryAnswer>(absl::string_view question)> deferrable_query;
 };
 
 // Called whenever this instance opens a replica, perhaps before ClusterMember::Open returns. It must be thread-safe.

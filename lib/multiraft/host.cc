@@ -160,6 +160,11 @@ void Host::OnDiskFailed(const absl::Status& cause) {
   if (parts_.on_disk_failed) parts_.on_disk_failed(cause);
 }
 
+void Host::RevokeViews(const absl::Status& cause) {
+  ForEachGroup(
+      [cause](GroupPort& port) { port.WithEngine([&](quorum::Engine& engine) { engine.RevokeViews(cause); }); });
+}
+
 void Host::StopGroups(Done flushed) {
   std::call_once(groups_stopped_, [this] {
     survey_.NoteStopping();

@@ -98,6 +98,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   void OnCondition(Condition condition);
   void OfferLevel();
   void OnDiskFailed(const absl::Status& cause);
+  void RevokeViews(const absl::Status& cause);
   absl::Status CompleteOptions(const Definition& definition, QuorumOptions* options) const;
   // Visits the open groups on `work_`, in slices that share their bundles and their sync.
   void ForEachGroup(absl::AnyInvocable<void(GroupPort&)> visit);
@@ -125,7 +126,8 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   Turns turns_{&sender_, RulesForReads(&links_, options_.memory_bytes / 16)};
   Pace pace_{links_.beat_period()};
   Ports ports_;
-  HostBudget budget_{{&options_, &log_, &ports_, &memory_, &problems_, &disk_}};
+  HostBudget budget_{{&options_, &log_, &ports_, &memory_, &problems_, &disk_,
+                      [this](const absl::Status& cause) { RevokeViews(cause); }}};
   Checkup checkup_{{&log_, &links_, &ports_, &problems_, options_.storage.executors, options_.host_timeout}};
   LeaderBalancer balancer_{&ports_};
   GroupMoves moves_{&ports_, &work_, clock_};

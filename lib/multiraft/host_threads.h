@@ -37,8 +37,8 @@ class HostThreads final : public ExecutorFactory {
     if (name == "quorate-timer" || name == "quorate-host" || name == "quorate-send") return raft_->MakeSerial(name);
     // "quorate-relief" fails overdue calls, so it must not wait for a thread behind the state machines that are stuck.
     if (name == "quorate-apply" || name == "quorate-watch") return apply_->MakeSerial(name);
-    const bool is_own =
-        name == "quorate-log" || name == "quorate-prepare" || name == "quorate-beat" || name == "quorate-receive";
+    const bool is_own = name == "quorate-reader" || name == "quorate-log" || name == "quorate-prepare" ||
+                        name == "quorate-beat" || name == "quorate-receive";
     return (is_own ? own_ : disk_.get())->MakeSerial(name);
   }
 

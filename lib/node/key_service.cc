@@ -25,7 +25,9 @@ absl::Status InstanceStopped() {
   return FinalHere(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the instance has stopped"));
 }
 
-absl::StatusOr<std::string> AskMachine(const ReplicaMachine& machine, absl::string_view question) {
+absl::StatusOr<QueryAnswer> AskMachine(const ReplicaMachine& machine, absl::string_view question) {
+  if (machine.deferrable_query != nullptr)
+    return machine.query == nullptr ? machine.deferrable_query(question) : service::TwoQueryFunctions();
   if (machine.query == nullptr) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      "the topic answers no queries: its factory must return a pointer to a class that has a public "
@@ -59,7 +61,8 @@ void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, Clock
   if (const absl::Status joined = service::CheckHasJoined(node, replica->leader().epoch); !joined.ok())
     return std::move(reply)(AsErrorOfPartition(joined));
   const absl::Duration timeout = request.proposal.timeout;
-  const auto is_awaited = [clock, deadline = clock->Now() + timeout] { return clock->Now() < deadline; };
+  const Instant deadline = clock->Now() + timeout;
+  const auto is_awaited = [clock, deadline] { return clock->Now() < deadline; };
   auto ask = [replica, question = std::move(request.proposal.records.front())] {
     return AskMachine(replica->machine(), question);
   };
@@ -69,7 +72,8 @@ void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, Clock
     result.results.push_back(*std::move(answer));
     std::move(reply)(service::EncodeProposed(result));
   };
-  service::RunQuery(node, {timeout, is_awaited, std::move(ask), std::move(done)});
+  const auto use_node = [replica](absl::FunctionRef<void(QuorumNode&)> use) { return replica->Use(use); };
+  service::RunQuery(node, {timeout, is_awaited, std::move(ask), std::move(done), {clock, deadline, use_node}});
 }
 
 }  // namespace

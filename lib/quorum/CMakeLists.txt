@@ -15,6 +15,7 @@ quorate_room(quorum
           versions/state_versions.cc versions/voter_programs.cc snapshots/checkpoint_offer.cc
           snapshots/checkpoint_stream.cc state_on_disk/database.cc state_on_disk/database_note.cc
           apply/completions.cc calls/record_timer.cc apply/inline_executor.cc state_on_disk/note_budget.cc
+          comparison/digest_taker.cc readers/reader_pool.cc readers/readers.cc
   COLD_SOURCES recovery/quorum_recovery.cc recovery/new_quorum.cc recovery/backup_files.cc recovery/backup_taker.cc
           recovery/prepared_restore.cc repair/covered_damage.cc disk/directory_role.cc membership/own_endpoints.cc
           membership/roll_call.cc

@@ -730,6 +730,7 @@ void Engine::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl
     if (context_.stopping) return;
     any_member_.SendWaitingWrites();
     context_.stopping = true;
+    context_.sink->Stopping();
     if (context_.core == nullptr) {  // never started: nothing to hand over
       FinishShutdown(absl::OkStatus());
       return;

@@ -137,6 +137,10 @@ class Engine final {
   std::vector<ReplicaKey> LoadingFollowers();
   // As Core::AnnounceTo.
   void AnnounceTo(const ReplicaKey& replica);
+  // As CommitSink::RevokeViews.
+  void RevokeViews(const absl::Status& cause) {
+    context_.RunUnlessStopped([this, cause] { context_.sink->RevokeViews(cause); });
+  }
   // SnapshotDriver::ShortenLog.
   bool ShortenLog(std::shared_ptr<void> until_done, bool is_urgent);
 

@@ -126,6 +126,10 @@ class CommitSink {
   // Reports whether a majority of the voters had another state at `offset`, or this one (soundness.h). `done` runs on
   // any thread, once the verdict is in force.
   virtual void Judged(Offset /*offset*/, bool /*differs*/, Task done) { std::move(done)(); }
+  // Reports that the disk needs the space that the database's views pin (DiskRoom::revokes_views).
+  virtual void RevokeViews(const absl::Status& /*cause*/) {}
+  // Reports that a shutdown has begun, which may be that of the node's host.
+  virtual void Stopping() {}
   // Reports that the node has halted itself. The sink gets no further calls.
   virtual void Halted(const absl::Status& cause) = 0;
 };

@@ -25,7 +25,6 @@ namespace {
 // How long Shutdown waits silently, beyond its deadline, for a call of the host's code to return.
 constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
 constexpr absl::Duration kProbePeriod = absl::Seconds(1);
-constexpr size_t kDigestBytesMax = 1024;
 // A backup's timeout is sized for its copy, and is far too long to wait for a leader.
 constexpr absl::Duration kBackupBarrierMax = absl::Seconds(30);
 
@@ -52,13 +51,15 @@ std::unique_ptr<Executor> MakeApplyThread(const QuorumDependencies& dependencies
 
 HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenancy* tenancy)
     : state_machine_(dependencies.state_machine),
-      digest_(options.digest),
       log_sink_(dependencies.log_sink),
       clock_(dependencies.clock),
       apply_thread_(MakeApplyThread(dependencies)),
       inline_(InlineExecutor::Recognize(apply_thread_.get())),
       apply_(apply_thread_.get()),
       completions_(apply_, dependencies.executors, clock_, [this](bool lasts) { ReportReadOverload(lasts); }),
+      readers_(dependencies, tenancy == nullptr ? nullptr : &tenancy->resources().readers(), &abandoned_,
+               [this](absl::string_view what, absl::FunctionRef<void()> call) { CallHost(what, call); }),
+      digests_({state_machine_, options.digest, &host_, &abandoned_, &readers_}),
       backups_(options, dependencies),
       restore_(options.cluster_id, dependencies.snapshots.get(), dependencies.disk_state_machine != nullptr),
       soundness_(restore_.files() != nullptr ? Soundness(restore_.files(), restore_.directory())
@@ -101,7 +102,9 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
 
 HostNode::~HostNode() {
   StopApplyingAt(clock_->Now());
+  readers_.Close();
   if (!host_.AwaitOthers(kSilentWait)) SayWhatIsAwaited();
+  readers_.Join();
   backups_.Stop();
   engine_->Close();
   completions_.Stop();
@@ -362,7 +365,9 @@ void HostNode::StopApplyingAt(Instant when) {
 void HostNode::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) {
   StopApplyingAt(clock_->Now() + deadline);
   engine_->ShutdownAsync(deadline, [this, done = std::move(done)](absl::Status result) mutable {
-    if (done) CallHost("a shutdown's completion", [&] { std::exchange(done, nullptr)(std::move(result)); });
+    readers_.WhenIdle([this, done = std::move(done), result = std::move(result)]() mutable {
+      if (done) CallHost("a shutdown's completion", [&] { std::exchange(done, nullptr)(std::move(result)); });
+    });
   });
 }
 
@@ -378,8 +383,9 @@ absl::Status HostNode::Shutdown(absl::Duration deadline) {
   auto result = Await<absl::Status>([&](auto done) { engine_->ShutdownAsync(deadline, std::move(done)); });
   // What is committed may be applied until the deadline, and everything that was to be completed is posted by now.
   Drain(std::max(until - clock_->Now(), absl::ZeroDuration()));
-  // What is left is the source of a snapshot.
+  // What is left is the source of a snapshot, or a deferred answer.
   if (!host_.AwaitOthers(std::max(until - clock_->Now(), absl::ZeroDuration()) + kSilentWait)) SayWhatIsAwaited();
+  readers_.Join();
   backups_.Stop();
   engine_->Close();
   Drain(absl::ZeroDuration());
@@ -402,8 +408,9 @@ void HostNode::SayWhatIsAwaited() {
 }
 
 void HostNode::Abandon() {
-  abandoned_ = true;  // looked at by every call that is about to begin, after it made itself known
   StopApplyingAt(Instant());
+  readers_.Join();    // revokes the views, which still takes the state machine
+  abandoned_ = true;  // looked at by every call that is about to begin, after it made itself known
   while (!host_.AwaitOthers(absl::Hours(1))) {
   }
 }
@@ -552,26 +559,7 @@ void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
 }
 
 void HostNode::ReachedMark(uint64_t token, Offset end) {
-  DigestOrders& orders = engine_->any_member().digest_orders();
-  if (!orders.IsOpen(token)) return;
-  absl::StatusOr<std::string> digest = absl::CancelledError("the host has left");
-  const auto take = [&] {
-    const LocalCall local(state_machine_);
-    if (!abandoned_) digest = digest_ ? digest_() : state_machine_->DigestForComparison();
-    if (!digest.ok() || digest->size() <= kDigestBytesMax) return digest.status();
-    return absl::OutOfRangeError(absl::StrCat("it has ", digest->size(), " bytes, the limit is ", kDigestBytesMax));
-  };
-  const absl::Status taken = host_.Run([] { return std::string("digest"); }, take, Reason::kRefused);
-  if (!digest_ && absl::IsUnimplemented(digest.status())) {
-    digest = MakeError(
-        Reason::kInvalidArgument, Outcome::kNotApplied,
-        absl::StrCat("comparing replicas needs the option digest or DigestForComparison: ", digest.status().message()));
-  } else if (!taken.ok()) {
-    digest = taken;
-  } else if (const uint64_t refusals = applier_.versions().refusals_hash; refusals != 0) {
-    absl::StrAppend(&*digest, " refusals=", absl::Hex(refusals));  // so that the verdict agrees with M-243's
-  }
-  orders.Fill(token, {end, std::move(digest)});
+  digests_.Take(engine_->any_member().digest_orders(), {token, end, applier_.versions().refusals_hash});
 }
 
 void HostNode::Progressed() {

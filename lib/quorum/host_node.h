@@ -3,6 +3,7 @@
 //
 // The apply thread is the only one that runs host code: Apply, OnLeadership, watchers and every completion.
 // So the host needs no lock for what only its callbacks touch, and Shutdown can promise that none runs any more.
+// Deferred answers are the exception (readers/readers.h).
 //
 // Shutdown stops applying when its deadline has passed, between two calls of the host's code. What isn't applied then
 // is committed, and applied after the next start.
@@ -34,7 +35,9 @@
 #include "quorum/apply/inline_executor.h"
 #include "quorum/calls/known_leader.h"
 #include "quorum/calls/session_table.h"
+#include "quorum/comparison/digest_taker.h"
 #include "quorum/engine.h"
+#include "quorum/readers/readers.h"
 #include "quorum/recovery/backup_taker.h"
 #include "quorum/recovery/prepared_restore.h"
 #include "quorum/state_on_disk/database.h"
@@ -57,6 +60,9 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override;
   void ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) override;
   void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override;
+  void RunBesideApply(DeferredAnswer work, absl::Duration timeout, DeferredDone done) override {
+    readers_.RunQuery(std::move(work), timeout, std::move(done));
+  }
   void SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
                  absl::AnyInvocable<void(absl::Status) &&> done) override;
   void CompareReplicas(absl::Duration timeout,
@@ -110,6 +116,8 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void LeadershipChanged(const Leadership& leadership) override;
   void MembersChanged(const Members& members) override;
   void Judged(Offset offset, bool differs, Task done) override;
+  void RevokeViews(const absl::Status& cause) override { readers_.RevokeViews(cause); }
+  void Stopping() override { readers_.Close(); }
   void Halted(const absl::Status& cause) override;
 
   absl::StatusOr<StartingState> ResumeFromBackup(const BackupInfo& backup, const RecoveredStores& stores);
@@ -160,7 +168,6 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
                                                  absl::AnyInvocable<void(Result) &&> done, bool is_read = false);
 
   StateMachine* const state_machine_;
-  const std::function<absl::StatusOr<std::string>()> digest_;
   LeadershipWatchers watchers_;
   LeadershipListener leadership_listener_;
   Leadership reported_;  // apply thread: what the state machine was told last
@@ -175,6 +182,8 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   InlineExecutor* const inline_;                      // the same, if the state machine never blocks; else null
   Executor* const apply_;                             // the same, still valid for what the destructor waits for
   Completions completions_;
+  Readers readers_;
+  DigestTaker digests_;
   BackupTaker backups_;
   PreparedRestore restore_;
   Soundness soundness_;

@@ -220,6 +220,9 @@ class Handle final : public Recognizable<Handle, QuorumNode> {
   void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override {
     node_->Write(std::move(proposal), std::move(done));
   }
+  void RunBesideApply(DeferredAnswer work, absl::Duration timeout, DeferredDone done) override {
+    node_->RunBesideApply(std::move(work), timeout, std::move(done));
+  }
   void SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
                  absl::AnyInvocable<void(absl::Status) &&> done) override {
     node_->SetVoters(std::move(voters), options, std::move(done));

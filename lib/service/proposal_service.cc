@@ -8,6 +8,7 @@
 #include "net/tls_context.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "service/member/queries.h"
 #include "service/proposal_codec.h"
 #include "service/service_core.h"
 #include "service/service_session.h"
@@ -110,6 +111,7 @@ absl::StatusOr<std::unique_ptr<ProposalService>> ProposalService::Create(Proposa
                      options.node == nullptr ? "a proposal service needs a node to propose to"
                                              : "a proposal service needs a listener to be reached at");
   }
+  if (options.query && options.deferrable_query) return service::TwoQueryFunctions();
   if (absl::Status bad = service::CheckGroup(options.group); !bad.ok()) return bad;
   if (transport::HandlesStream(options.listener, service::MethodOf(options.group, "Stream"))) {
     return MakeError(Reason::kInUse, Outcome::kNotApplied,

@@ -376,13 +376,14 @@ void ServiceCore::Expire() {
 
 // ---- Reads -----------------------------------------------------------------------------------------
 
-void ServiceCore::Read(std::string query, absl::Duration timeout, absl::string_view caller, AnswerDone done) {
-  Call call{1, query.size(), std::nullopt, nullptr, std::move(done)};
+void ServiceCore::Read(std::string query, absl::Duration timeout, absl::string_view caller, AnswerDone done,
+                       ServiceSession* stream) {
+  Call call{1, query.size(), std::nullopt, nullptr, std::move(done), stream};
   const absl::Status allowed =
       Authorize(ProposalAccess::Operation::kRead, caller.empty() ? security::kAnonymous : caller);
   absl::StatusOr<uint64_t> id =
       !allowed.ok() ? allowed
-      : query.empty() || options_.query
+      : query.empty() || options_.query || options_.deferrable_query
           ? Admit(&call, nullptr)
           : MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                       "this node's host answers no queries; an empty query is a barrier, and is answered");
@@ -408,22 +409,33 @@ void ServiceCore::Read(std::string query, absl::Duration timeout, absl::string_v
   if (!joined.ok()) FinishRead(*id, joined);
 }
 
-// `done` keeps this object alive for the other two functions.
+bool ServiceCore::IsAwaited(uint64_t id) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto found = calls_.find(id);
+  return found != calls_.end() && (found->second.stream == nullptr || sessions_.contains(found->second.stream));
+}
+
+// The other functions keep this object alive for `ask`.
 void ServiceCore::BeginQuery(uint64_t id, std::string query, absl::Duration timeout) {
-  const auto is_awaited = [this, id] {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    return calls_.contains(id);
-  };
-  auto ask = [this, query = std::move(query)]() -> absl::StatusOr<std::string> {
+  auto is_awaited = [self = shared_from_this(), id] { return self->IsAwaited(id); };
+  auto ask = [this, query = std::move(query)]() -> absl::StatusOr<QueryAnswer> {
     if (query.empty()) return std::string();
     if (!gate_.Enter()) return ShuttingDown(Outcome::kNotApplied);
     const absl::Cleanup leave = [this] { gate_.Leave(); };
+    if (options_.deferrable_query) return options_.deferrable_query(query);
     return options_.query(query);
+  };
+  const auto use_node = [self = shared_from_this()](absl::FunctionRef<void(QuorumNode&)> use) {
+    if (!self->gate_.Enter()) return false;
+    use(*self->options_.node);
+    self->gate_.Leave();
+    return true;
   };
   auto done = [self = shared_from_this(), id](Offset applied, absl::StatusOr<std::string> text) {
     text.ok() ? self->FinishRead(id, ReadAnswer{applied, *std::move(text)}) : self->FinishRead(id, text.status());
   };
-  RunQuery(*options_.node, {timeout, is_awaited, std::move(ask), std::move(done)});
+  RunQuery(*options_.node, {timeout, std::move(is_awaited), std::move(ask), std::move(done),
+                            Deferral{options_.clock, options_.clock->Now() + timeout, use_node}});
 }
 
 // ---- Streams ---------------------------------------------------------------------------------------

@@ -53,9 +53,11 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   explicit ServiceCore(ProposalServiceOptions options);
   ~ServiceCore();
 
-  // Both answer exactly once, perhaps before they return.
+  // Both answer exactly once, perhaps before they return. A query that hasn't begun is dropped once its `stream` has
+  // ended; `done` keeps that object alive.
   void Submit(Submission submission, ProposedDone done);
-  void Read(std::string query, absl::Duration timeout, absl::string_view caller, AnswerDone done);
+  void Read(std::string query, absl::Duration timeout, absl::string_view caller, AnswerDone done,
+            ServiceSession* stream = nullptr);
   // Who leads, with the endpoint of its service. The caller must be allowed to propose or to read.
   absl::StatusOr<LeaderHint> Leader(absl::string_view caller);
   [[nodiscard]] const std::string& group() const { return options_.group; }
@@ -80,6 +82,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
     std::optional<Instant> deadline;  // of one that is watched
     ProposedDone proposed;
     AnswerDone answered;
+    ServiceSession* stream = nullptr;  // of a read
   };
 
   // A stream to the leader, or to a former one.
@@ -100,6 +103,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   void FinishRead(uint64_t id, absl::StatusOr<ReadAnswer> result);
   void Abandon(uint64_t id);
   void BeginQuery(uint64_t id, std::string query, absl::Duration timeout);
+  bool IsAwaited(uint64_t id);
 
   absl::Status Authorize(ProposalAccess::Operation operation, absl::string_view principal);
 

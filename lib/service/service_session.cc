@@ -61,9 +61,12 @@ void ServiceSession::OnMessage(absl::string_view message) {
 void ServiceSession::SubmitAll() {
   for (size_t next = 0; next < request_.proposals.size();) next = SubmitFrom(next);
   for (const WireRead& read : request_.reads) {
-    core_->Read(std::string(read.query), TimeoutOf(read.timeout_ms), principal_,
-                [self = shared_from_this(), id = read.id, bytes = read.query.size()](
-                    absl::StatusOr<ReadAnswer> result) { self->AnswerRead(id, bytes, std::move(result)); });
+    core_->Read(
+        std::string(read.query), TimeoutOf(read.timeout_ms), principal_,
+        [self = shared_from_this(), id = read.id, bytes = read.query.size()](absl::StatusOr<ReadAnswer> result) {
+          self->AnswerRead(id, bytes, std::move(result));
+        },
+        this);
   }
 }
 

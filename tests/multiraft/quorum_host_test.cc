@@ -16,10 +16,12 @@
 #include "quorate/blocking.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorum/readers/reader_pool.h"
 #include "support/catch.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
 #include "support/wait.h"
+#include "testing/sim_file_system.h"
 #include "testing/simulator/simulated_database.h"
 
 namespace quorate::multiraft {
@@ -283,6 +285,48 @@ TEST_CASE("A host with a new disk gets its groups back, from logs, snapshots and
   hosts.Start(3);
   if (GENERATE(false, true)) hosts.Create(0, 3);  // harmless while the voters are the same
   for (int group = 0; group < 3; ++group) CHECK(Soon([&] { return hosts.Has(3, group, "b"); }));
+}
+
+TEST_CASE("A host's groups share its readers, and lose their views at its reserve and at its stop", "[readers]") {
+  constexpr int kGroups = 3;
+  testing::SimFileSystem files(1);
+  std::atomic<int> for_disk = 0;
+  std::atomic<int> for_stop = 0;
+  std::atomic<size_t> begun = 0;
+  std::atomic<size_t> ended = 0;
+  const std::string self = absl::StrCat("1@127.0.0.1:", testing::FreePorts(1).front());
+  Application::Settings settings{.host = {.cluster_name = "hosts", .members = self, .id = NodeId(1)}};
+  settings.host.storage = {.path = "/host", .segment_bytes = 1u << 20, .files = &files};
+  settings.host.disk_reserve_bytes = 64u << 20;
+  settings.prepare = [&](const ClusterId& group, Application::Replica& replica) {
+    auto database = std::make_unique<testing::simulator::SimulatedDatabase>(
+        &replica.state, &files, "/" + group.ToString(), [] { return Offset(0); });
+    database->on_revoke = [&](const absl::Status& why) {
+      ++(ReasonOf(why) == Reason::kDiskFull ? for_disk : for_stop);
+    };
+    replica.database = std::move(database);
+  };
+  Application application(settings);
+  REQUIRE(application.host->CreateGroups({Shard(0), Shard(1), Shard(2)}, *ParseMembers(self)).ok());
+  for (int group = 0; group < kGroups; ++group) {
+    REQUIRE(Soon([&] { return application.Find(Shard(group)) != nullptr; }));
+    const auto scan = [&] {
+      ++begun;
+      Soon([&] { return for_stop == kGroups; });
+      return absl::AbortedError("interrupted");
+    };
+    for (size_t i = 0; i < quorum::kReadersOfTenantMax; ++i) {
+      application.Find(Shard(group))->node->RunBesideApply(scan, absl::Minutes(5), [&](const auto& answer) {
+        ended += ReasonOf(answer.status()) == Reason::kShuttingDown;
+      });
+    }
+  }
+  REQUIRE(Soon([&] { return begun == quorum::kReadersOfHostMax; }));
+  files.SetQuotaBytes(60u << 20);
+  CHECK(Soon([&] { return for_disk == kGroups; }));
+  application.host->Shutdown(absl::ZeroDuration()).IgnoreError();
+  CHECK(Soon([&] { return ended == kGroups * quorum::kReadersOfTenantMax; }));
+  CHECK(begun == quorum::kReadersOfHostMax);
 }
 
 TEST_CASE("Snapshots that shorten a database's note leave its group's log", "[multiraft]") {

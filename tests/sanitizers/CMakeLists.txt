@@ -53,7 +53,7 @@ endif()
 if(QUORATE_SANITIZE MATCHES "thread")
   short_test(base test_raft ONLY executor invariant persistent_map platform)
   short_test(storage test_quorum ONLY conformance real_directory)
-  short_test(quorum test_quorum ONLY apply_stall host shutdown strand threads)
+  short_test(quorum test_quorum ONLY apply_stall host reader_pool shutdown strand threads)
   short_test(net test_transport ONLY ${net_stems})
   # The excluded case has 450 replicas, which take minutes in this build.
   short_test(multiraft test_multiraft ONLY quorum_host thread_pool WITHOUT_CASE "Hosts spread*")

@@ -27,7 +27,7 @@ constexpr uint64_t kMemoryPerDownload = 8u << 20;
 
 HostBudget::HostBudget(const Parts& parts)
     : parts_(parts),
-      disk_({parts.options, parts.log, parts.problems, &measuring_, [this] { CheckSoon(); }}),
+      disk_({parts.options, parts.log, parts.problems, &measuring_, [this] { CheckSoon(); }, parts.revoke_views}),
       cleaner_({parts.options, parts.log, &disk_, parts.cleaning, [this] { CheckSoon(); }}),
       shortener_({parts.log, parts.ports, options_.log_bytes, [this] { CheckSoon(); }}),
       records_(&work_, {[this] { return MayLog() ? UINT64_MAX : 0; }}),

@@ -10,6 +10,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "base/mutex.h"
@@ -21,6 +22,7 @@
 #include "multiraft/log/log_cleaner.h"
 #include "multiraft/log/log_shortener.h"
 #include "quorum/overload/shared_window.h"
+#include "quorum/readers/reader_pool.h"
 #include "quorum/tenancy/host_resources.h"
 #include "raft/snapshots.h"
 
@@ -34,7 +36,8 @@ class HostBudget final : public quorum::HostResources {
     const Ports* ports = nullptr;
     const MemoryShares* memory = nullptr;
     ProblemList* problems = nullptr;
-    Executor* cleaning = nullptr;  // for LogCleaner
+    Executor* cleaning = nullptr;                                // for LogCleaner
+    std::function<void(const absl::Status&)> revoke_views = {};  // for HostDisk
   };
   explicit HostBudget(const Parts& parts);
 
@@ -59,6 +62,7 @@ class HostBudget final : public quorum::HostResources {
   void NoteCopy(quorum::Work work, uint64_t bytes) override;
   [[nodiscard]] bool IsAwaited(quorum::Work work) override { return TurnsOf(work).is_awaited(); }
   [[nodiscard]] quorum::SharedWindow& window() override { return window_; }
+  [[nodiscard]] quorum::ReaderPool& readers() override { return readers_; }
   [[nodiscard]] size_t ReplayBytesMax() const override;
   raft::SnapshotTurn BookPiece(uint32_t bytes_max) override;
 
@@ -79,6 +83,7 @@ class HostBudget final : public quorum::HostResources {
   LogCleaner cleaner_;
   LogShortener shortener_;
   quorum::SharedWindow window_{[this] { appends_.Offer(); }};
+  quorum::ReaderPool readers_{options_.storage.executors, quorum::kReadersOfHostMax};
 
   Turns records_;
   Turns replays_;

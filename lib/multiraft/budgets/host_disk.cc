@@ -55,7 +55,9 @@ void HostDisk::Measure() {
     const bool takes_none = room_.FetchCredit() == 0 || free < reserve / 16 * kLeftBySnapshots;
     takes_records_until_ = takes_none ? 0 : next_look;
   }
-  Report(room());
+  const quorum::DiskRoom now = room();
+  Report(now);
+  if (now.revokes_views()) parts_.revoke_views(now.WhyViewsAreRevoked());
   quorum::ReportIfGone(storage.files, storage::JoinPath(storage.path, kLogFolder), storage.path, parts_.problems);
   parts_.on_measured();
 }

@@ -38,6 +38,7 @@ class HostDisk {
     ProblemList* problems = nullptr;
     Executor* executor = nullptr;  // it may block, and must stop before this object is destroyed
     std::function<void()> on_measured = {};
+    std::function<void(const absl::Status&)> revoke_views = {};  // of all groups; see DiskRoom::revokes_views
   };
   explicit HostDisk(Parts parts) : parts_(std::move(parts)) {}
 

@@ -1,7 +1,8 @@
 // File: quorum/comparison/digest_orders.h
 //
 // The comparisons for which this member is to take a digest (comparisons.h). The strand places an order, and the apply
-// thread fills it at the order's mark in the log. A mark without an order, as after a restart, costs nothing.
+// thread claims it at the order's mark in the log (digest_taker.h). A mark without an order, as after a restart, costs
+// nothing.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_COMPARISON_DIGEST_ORDERS_H_
@@ -41,10 +42,11 @@ class DigestOrders {
     return std::nullopt;
   }
 
-  bool IsOpen(uint64_t token) {
+  // True only once for an order, so that a repeated mark doesn't begin a second digest while the first one runs.
+  bool Claim(uint64_t token) {
     const MutexLock lock(mutex_);
     const auto found = std::ranges::find(orders_, token, &Order::token);
-    return found != orders_.end() && !found->taken.has_value();
+    return found != orders_.end() && !std::exchange(found->is_claimed, true);
   }
 
   void Fill(uint64_t token, TakenDigest taken) {
@@ -59,6 +61,7 @@ class DigestOrders {
   struct Order {
     uint64_t token;
     std::optional<TakenDigest> taken;
+    bool is_claimed = false;
   };
 
   Mutex mutex_;

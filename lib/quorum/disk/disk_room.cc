@@ -22,6 +22,9 @@ void DiskRoom::Measured(uint64_t free, uint64_t reserve, uint64_t logged, uint64
   logged_ = logged;
   // The margin keeps the leadership from moving with each file that comes and goes.
   is_full_ = free < reserve || (is_full_ && free - reserve < reserve / 8);
+  revokes_views_ = free < reserve && free + reserve / 8 < revoked_at_;
+  if (revokes_views_) revoked_at_ = free;
+  if (!is_full_) revoked_at_ = UINT64_MAX;
   if (free >= reserve / 2 || keeps_taking_records_) {
     exhausted_at_.reset();
   } else if (!exhausted_at_.has_value()) {
@@ -62,6 +65,8 @@ absl::Status DiskRoom::Admit(uint64_t logged, bool frees_space) const {
   return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
                    absl::StrCat("the leader has no room for the proposal: ", Text(), ". Free space there"));
 }
+
+absl::Status DiskRoom::WhyViewsAreRevoked() const { return MakeError(Reason::kDiskFull, Outcome::kNotApplied, Text()); }
 
 std::string DiskRoom::Text() const {
   return absl::StrCat("the log's disk has ", free_, " bytes free, and its reserve is ", reserve_);

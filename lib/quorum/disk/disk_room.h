@@ -5,7 +5,7 @@
 //   free space below    the member
 //   2 reserves          shortens its log
 //   1.5 reserves        makes no checkpoint
-//   1 reserve           refuses proposals that free no space, and lets another voter lead
+//   1 reserve           refuses proposals that free no space, lets another voter lead, and revokes its database's views
 //   0.5 reserves        takes a few more records, and then none
 //
 // DiskWatch supplies the measurements. A DiskRoom belongs to the engine's strand.
@@ -37,6 +37,10 @@ class DiskRoom {
   [[nodiscard]] bool is_short() const { return free_ / 2 < reserve_; }
   [[nodiscard]] bool refuses_checkpoints() const { return free_ / 3 < reserve_ / 2; }
   [[nodiscard]] bool is_full() const { return is_full_; }
+  // Whether the last measurement calls for revoking the database's views, which pin old pages and files. Later views
+  // are revoked only if the space keeps shrinking, so that a full disk still serves long reads.
+  [[nodiscard]] bool revokes_views() const { return revokes_views_; }
+  [[nodiscard]] absl::Status WhyViewsAreRevoked() const;
   // How many bytes may wait for the disk. An append can't be withdrawn, so they must still fit after another program
   // has taken most of the free space.
   [[nodiscard]] uint64_t UnwrittenBytesMax() const;
@@ -63,6 +67,8 @@ class DiskRoom {
   uint64_t logged_ = 0;
   bool is_full_ = false;
   bool keeps_taking_records_ = false;
+  bool revokes_views_ = false;
+  uint64_t revoked_at_ = UINT64_MAX;      // the free space at the last revocation, while the disk is full
   std::optional<uint64_t> exhausted_at_;  // the count when less than half the reserve was left
   uint64_t noticed_at_ = 0;               // the count when that became known
 };

@@ -68,6 +68,7 @@ void DiskWatch::OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged) {
   room.Measured(free, reserve, logged, log_.logged_bytes() - logged);
   measure_at_ = room.outdated_at();
   TellCore();
+  if (room.revokes_views()) context_.sink->RevokeViews(room.WhyViewsAreRevoked());
   if (!was_short && !room.is_short()) return;
   snapshots_.MakeRoom();
   Report();

@@ -18,6 +18,7 @@
 
 namespace quorate::quorum {
 
+class ReaderPool;
 class SharedWindow;
 
 // The kinds of work for which a host's groups take turns.
@@ -62,6 +63,7 @@ class HostResources {
   virtual void NoteCopy(Work work, uint64_t bytes) = 0;
   [[nodiscard]] virtual bool IsAwaited(Work work) = 0;
   [[nodiscard]] virtual SharedWindow& window() = 0;
+  [[nodiscard]] virtual ReaderPool& readers() = 0;
 
   // The most that one turn of kReplay should read.
   [[nodiscard]] virtual size_t ReplayBytesMax() const = 0;

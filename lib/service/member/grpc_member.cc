@@ -28,7 +28,8 @@ absl::StatusOr<std::unique_ptr<MemberService>> ServeClients(const RemoteClients&
                                  .query = clients.query,
                                  .leader_endpoint = clients.leader_endpoint,
                                  .executors = parts.executors,
-                                 .log_sink = parts.log_sink};
+                                 .log_sink = parts.log_sink,
+                                 .deferrable_query = clients.deferrable_query};
   if (parts.authorize != nullptr) {
     options.authorize = [authorize = parts.authorize](const ProposalAccess& access) {
       return authorize({MemberOperationOf(access.operation), access.principal});

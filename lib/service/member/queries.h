@@ -11,21 +11,34 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "quorate/query_answer.h"
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
 #include "service/client/call_errors.h"
 
 namespace quorate::service {
 
+// What a query needs in order to pass a deferred answer on to the node's readers.
+struct Deferral {
+  Clock* clock = nullptr;
+  Instant deadline = {};
+  // Calls its argument, unless the node is closing and may no longer be called. It returns false in that case.
+  absl::AnyInvocable<bool(absl::FunctionRef<void(QuorumNode&)>)> use_node = {};
+};
+
 struct StateQuery {
   absl::Duration timeout;
-  // Runs just before `ask`, and may be null. False: the caller has left, so the query would only delay the others.
+  // Runs just before `ask` and before a deferred answer, and may be null. False: the caller has left, so the query
+  // would only delay the others.
   absl::AnyInvocable<bool()> is_awaited;
   // Runs on the apply thread. It changes nothing, so its exception fails only this query.
-  absl::AnyInvocable<absl::StatusOr<std::string>()> ask;
-  // Runs once, directly after `ask` if that has run. The answer reflects the records below the offset.
+  absl::AnyInvocable<absl::StatusOr<QueryAnswer>()> ask;
+  // Runs once: directly after `ask` if that has answered, and on any thread if it has deferred. The answer reflects the
+  // records below the offset.
   absl::AnyInvocable<void(Offset, absl::StatusOr<std::string>) &&> done;
+  Deferral deferral = {};  // needed only if `ask` may return a function
 };
 
 inline absl::Status QueryIsLate() {
@@ -33,21 +46,14 @@ inline absl::Status QueryIsLate() {
                    "this node's state machine didn't answer the query in time");
 }
 
-// Runs between two calls of Apply, on a state that reflects the records below `applied`.
-inline void AnswerQuery(StateQuery& query, Offset applied) {
-  absl::StatusOr<std::string> answer;
-  const auto ask = [&] { answer = query.is_awaited == nullptr || query.is_awaited() ? query.ask() : QueryIsLate(); };
-  if (absl::Status ran = RunCaught("the query", ask); !ran.ok()) answer = std::move(ran);
-  if (!answer.ok()) answer = AsAnswer(answer.status());
-  std::move(query.done)(applied, std::move(answer));
+inline absl::Status TwoQueryFunctions() {
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "set either query or deferrable_query, not both");
 }
 
-inline void RunQuery(QuorumNode& node, StateQuery query) {
-  const absl::Duration timeout = query.timeout;
-  node.ReadBarrier(timeout, [query = std::move(query)](const absl::StatusOr<Offset>& barrier) mutable {
-    barrier.ok() ? AnswerQuery(query, *barrier) : std::move(query.done)(kNoOffset, barrier.status());
-  });
-}
+// Runs between two calls of Apply, on a state that reflects the records below `applied`.
+void AnswerQuery(StateQuery& query, Offset applied);
+// Calls AnswerQuery after a read barrier.
+void RunQuery(QuorumNode& node, StateQuery query);
 
 // A node holds its calls while it repairs its files at a start. A caller that can ask another member shouldn't wait for
 // that. `told` is the last epoch that the node has told its watchers, which spares a running node the question.

@@ -37,6 +37,9 @@ class SimulatedDatabase final : public DiskStateMachine {
   absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override {
     return machine_->CaptureDigestForComparison();
   }
+  void RevokeDatabaseViews(const absl::Status& cause) override {
+    if (on_revoke) on_revoke(cause);
+  }
   absl::StatusOr<OpenedDatabase> Open() override;
   absl::Status Commit(absl::string_view note) override;
   absl::Status Sync() override;
@@ -46,6 +49,7 @@ class SimulatedDatabase final : public DiskStateMachine {
 
   bool keeps_whole_snapshots = false;
   std::function<void()> before_install;
+  std::function<void(const absl::Status& cause)> on_revoke;
   std::function<void(const std::string& directory, Done done)> instead_of_checkpoint;
 
  private:

@@ -283,6 +283,43 @@ TEST_CASE_METHOD(Counters, "A stop ends the calls by key, and reports a query th
   CHECK_THAT(member.RunUntilSignalled(absl::ZeroDuration()).ToString(), Contains("hasn't returned"));
 }
 
+// Its query "scan" returns the number of records from a reader thread, once `may_end` holds.
+struct ScannedCounts : Counts {
+  [[nodiscard]] absl::StatusOr<QueryAnswer> Query(absl::string_view question) const {
+    if (question != "scan") return Counts::Query(question);
+    return [this, records = counts.size()] {
+      Soon(may_end);
+      return absl::StrCat(records);
+    };
+  }
+  std::function<bool()> may_end;
+};
+
+TEST_CASE_METHOD(Counters, "A partition takes writes beside its deferred query, and outlives it", "[keyed_calls]") {
+  const bool deletes_topic = GENERATE(false, true);
+  const auto is_released = std::make_shared<std::atomic<bool>>(false);
+  ClusterMemberOptions options = Options(1, 1);
+  options.topics[0].state_machines = [this, is_released](const ReplicaInfo& /*replica*/) {
+    auto machine = std::make_unique<ScannedCounts>();
+    machine->may_end = [this, is_released] { return is_stuck = true, is_released->load(); };
+    return machine;
+  };
+  ClusterMember& member = Open(std::move(options));
+  REQUIRE(Shown(member.Write("counts", "a", "first", {kPatience})) == "1");
+  const auto scanned = Await<Reply>([&](auto done) {
+    member.Query("counts", "a", "scan", kPatience, std::move(done));
+    REQUIRE(Soon([this] { return is_stuck.load(); }));
+    CHECK(Shown(member.Write("counts", "a", "second", {kPatience})) == "1");
+    CHECK(Shown(member.Query("counts", "a", "second", kPatience)) == "1");
+    if (deletes_topic) {
+      RequireOk(AdminClient::Create({.servers = {controller}}).value()->DeleteTopics({"counts"}).status());
+      CHECK(Soon([&] { return !member.Query("counts", "a", "second", absl::Milliseconds(200)).ok(); }));
+    }
+    *is_released = true;
+  });
+  CHECK(Shown(scanned) == "1");
+}
+
 TEST_CASE_METHOD(Counters, "A topic with state machines is checked at Open", "[keyed_calls]") {
   ClusterMemberOptions options = Options(1, 31);
   options.topics[0].partitions = 5000;

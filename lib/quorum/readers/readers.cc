@@ -1,0 +1,57 @@
+#include "quorum/readers/readers.h"
+
+#include "quorate/status.h"
+
+namespace quorate::quorum {
+
+Readers::Readers(const QuorumDependencies& dependencies, ReaderPool* shared, const std::atomic<bool>* abandoned,
+                 ApplicationCaller call)
+    : clock_(dependencies.clock),
+      database_(dependencies.disk_state_machine),
+      abandoned_(abandoned),
+      call_(std::move(call)),
+      own_(shared == nullptr ? std::make_unique<ReaderPool>(dependencies.executors, kReadersOfTenantMax) : nullptr),
+      pool_(shared == nullptr ? *own_ : *shared) {}
+
+void Readers::RunQuery(DeferredAnswer work, absl::Duration timeout, DeferredDone done) {
+  if (!done) done = [](const absl::StatusOr<std::string>&) {};
+  if (work && timeout > absl::ZeroDuration() && timeout != absl::InfiniteDuration())
+    return pool_.Run(tenant_, {std::move(work), std::move(done), clock_->Now() + timeout});
+  call_("a deferred answer's completion", [&] {
+    work = nullptr;
+    std::exchange(done, nullptr)(MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                                           "a deferred answer needs a function, and a positive and finite timeout"));
+  });
+}
+
+void Readers::RunDigest(DeferredAnswer work, DeferredDone done) {
+  pool_.Run(tenant_, {.work = std::move(work), .done = std::move(done), .is_digest = true});
+}
+
+void Readers::RevokeViews(const absl::Status& cause) {
+  if (!is_closed_) Revoke(cause);
+}
+
+void Readers::Revoke(const absl::Status& cause) {
+  if (database_ == nullptr) return;
+  call_("the state machine's RevokeDatabaseViews", [&] {
+    if (!*abandoned_) database_->RevokeDatabaseViews(cause);
+  });
+}
+
+void Readers::Close() {
+  is_closed_ = true;
+  if (pool_.Close(tenant_)) Revoke(ReadersClosed());
+}
+
+void Readers::WhenIdle(Task task) {
+  Close();
+  pool_.WhenIdle(tenant_, std::move(task));
+}
+
+void Readers::Join() {
+  Close();
+  pool_.Join(tenant_);
+}
+
+}  // namespace quorate::quorum

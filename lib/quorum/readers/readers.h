@@ -1,0 +1,53 @@
+// File: quorum/readers/readers.h
+//
+// One node's work beside Apply: its jobs in a ReaderPool, and the revocation of its database's views.
+//
+// Thread-safe.
+#ifndef QUORATE_QUORUM_READERS_READERS_H_
+#define QUORATE_QUORUM_READERS_READERS_H_
+
+#include <atomic>
+#include <memory>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "quorate/disk_state_machine.h"
+#include "quorate/quorum_node.h"
+#include "quorum/readers/reader_pool.h"
+
+namespace quorate::quorum {
+
+class Readers {
+ public:
+  // `shared` is the pool of the node's host, or null. It must live for as long as this object is called.
+  Readers(const QuorumDependencies& dependencies, ReaderPool* shared, const std::atomic<bool>* abandoned,
+          ApplicationCaller call);
+
+  // QuorumNode::RunBesideApply.
+  void RunQuery(DeferredAnswer work, absl::Duration timeout, DeferredDone done);
+  // A digest has no deadline, because only the member that compares knows it.
+  void RunDigest(DeferredAnswer work, DeferredDone done);
+  // Does nothing after Close, when the application may already have destroyed its state machine.
+  void RevokeViews(const absl::Status& cause);
+
+  // As in ReaderPool. The first call of any of them also revokes the views, so that the running jobs end soon.
+  void Close();
+  void WhenIdle(Task task);
+  void Join();
+
+ private:
+  void Revoke(const absl::Status& cause);
+
+  Clock* const clock_;
+  DiskStateMachine* const database_;  // may be null
+  const std::atomic<bool>* const abandoned_;
+  const ApplicationCaller call_;
+  std::atomic<bool> is_closed_{false};
+  ReaderPool::Tenant tenant_{call_};
+  const std::unique_ptr<ReaderPool> own_;
+  ReaderPool& pool_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_READERS_READERS_H_
