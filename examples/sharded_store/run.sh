@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs a store of 20 partitions with three replicas each. It starts three instances, kills one, adds two, and loses one
 # of those for good. In each step a client appends a letter to 100 keys, and checks that they have each letter once.
+# It also lists the keys, from all partitions.
 #
 #   examples/sharded_store/run.sh [FIRST_PORT]     the controllers listen on three ports from this one [9401]
 #
@@ -18,12 +19,14 @@ serve() { exec "$program" "$members" "$1" "$dir/$1"; }
 
 letters=
 append() {
-  local values
+  local values keys
   letters+=$1
   seq -f "key-%g $1" 100 | "${program}_client" "$members" >/dev/null
   values=$(seq -f "key-%g" 100 | "${program}_client" "$members" | sort -u)
   [[ $values == "$letters" ]] || setup_fail "Every key should have '$letters'." "$values"
-  setup_note "all 100 keys have '$letters'"
+  keys=$("${program}_client" "$members" --list key- | sort -V)
+  [[ $keys == "$(seq -f "key-%g" 100)" ]] || setup_fail "The list should have each key once." "$keys"
+  setup_note "all 100 keys are listed, and have '$letters'"
 }
 
 # Prints "INSTANCE:REPLICAS …" for the replicas that are in sync.

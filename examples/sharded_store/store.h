@@ -1,14 +1,16 @@
 // The state of one partition. The record "KEY TEXT" appends the text to the key's value, and the query "KEY" reads it.
+// The query "list PREFIX" returns the keys that begin with the prefix, one a line.
 #ifndef QUORATE_EXAMPLES_SHARDED_STORE_STORE_H_
 #define QUORATE_EXAMPLES_SHARDED_STORE_STORE_H_
 
-#include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "quorate/persistent_map.h"
+#include "quorate/query_answer.h"
 #include "quorate/state_machine.h"
 
 class Store : public quorate::StateMachine {
@@ -21,16 +23,17 @@ class Store : public quorate::StateMachine {
     return absl::OkStatus();
   }
 
-  [[nodiscard]] absl::StatusOr<std::string> Query(absl::string_view key) const {
-    const auto found = values_.find(std::string(key));
+  [[nodiscard]] absl::StatusOr<quorate::QueryAnswer> Query(absl::string_view question) const {
+    // The copy costs O(1), and a reader thread scans it while Apply goes on.
+    if (absl::ConsumePrefix(&question, "list "))
+      return [values = values_, prefix = std::string(question)] { return List(values, prefix); };
+    const auto found = values_.find(std::string(question));
     if (found == values_.end()) return absl::NotFoundError("no such key");
     return found->second;
   }
 
   absl::StatusOr<std::unique_ptr<quorate::SnapshotSource>> CaptureSnapshot() override {
-    auto snapshot = std::make_unique<Snapshot>();
-    snapshot->left = values_;
-    return snapshot;
+    return quorate::SnapshotOf(values_, [](const auto& key, const auto& value) { return key + " " + value; });
   }
 
   absl::Status LoadSnapshot(quorate::SnapshotRecords& records, quorate::LogPosition /*position*/) override {
@@ -43,21 +46,21 @@ class Store : public quorate::StateMachine {
   }
 
  private:
-  struct Snapshot : quorate::SnapshotSource {
-    absl::StatusOr<std::optional<std::string>> Next() override {
-      if (left.empty()) return std::nullopt;
-      const auto entry = left.extract(left.begin());
-      return std::optional(entry.key() + " " + entry.mapped());
-    }
-    std::map<std::string, std::string> left;
-  };
+  using Values = quorate::PersistentMap<std::string, std::string>;
+
+  static std::string List(const Values& values, const std::string& prefix) {
+    std::string lines;
+    for (auto at = values.lower_bound(prefix); at != values.end() && at->first.starts_with(prefix); ++at)
+      lines += at->first + "\n";
+    return lines;
+  }
 
   const std::string& Append(absl::string_view record) {
     const std::pair<std::string, std::string> parts = absl::StrSplit(record, absl::MaxSplits(' ', 1));
     return values_[parts.first] += parts.second;
   }
 
-  std::map<std::string, std::string> values_;
+  Values values_;
 };
 
 #endif  // QUORATE_EXAMPLES_SHARDED_STORE_STORE_H_

@@ -197,6 +197,16 @@ class ClusterMember {
                                     absl::Duration timeout = absl::Seconds(5));
   virtual void Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout,
                      KeyedDone done);
+
+  // Puts the question to every partition, and returns the answer or the error of each, by partition. Each answer is
+  // as Query's, but together they are no snapshot of the topic. The timeout covers them all. The call itself fails
+  // only if it is refused, or doesn't find the topic.
+  using PartitionAnswers = std::vector<absl::StatusOr<std::string>>;
+  using PartitionAnswersDone = absl::AnyInvocable<void(absl::StatusOr<PartitionAnswers>) &&>;
+  absl::StatusOr<PartitionAnswers> QueryAllPartitions(absl::string_view topic, std::string question,
+                                                      absl::Duration timeout = absl::Seconds(5));
+  virtual void QueryAllPartitions(absl::string_view topic, std::string question, absl::Duration timeout,
+                                  PartitionAnswersDone done);
 };
 
 }  // namespace quorate

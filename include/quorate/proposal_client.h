@@ -116,6 +116,11 @@ class ProposalClient {
   // Instead of Read, for a client with a topic: as ClusterMember::Query.
   virtual void ReadByKey(absl::string_view key, absl::string_view query, absl::Duration timeout,
                          absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>) &&> done);
+  // Likewise, as ClusterMember::QueryAllPartitions. The form without `done` blocks, as Write does.
+  using PartitionReads = std::vector<absl::StatusOr<ReadAnswer>>;
+  using PartitionReadsDone = absl::AnyInvocable<void(absl::StatusOr<PartitionReads>) &&>;
+  absl::StatusOr<PartitionReads> ReadAllPartitions(absl::string_view query, absl::Duration timeout = absl::Seconds(5));
+  virtual void ReadAllPartitions(absl::string_view query, absl::Duration timeout, PartitionReadsDone done);
 
   // Answers everything that is open (kShuttingDown; not applied, or unknown if it was on its way) and refuses the
   // rest. When it returned no callback runs any more. Idempotent. Not from a callback.

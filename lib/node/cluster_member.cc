@@ -30,6 +30,7 @@
 #include "node/member_start.h"
 #include "node/open_node.h"
 #include "node/topic_router.h"
+#include "quorate/blocking.h"
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -195,6 +196,10 @@ class RunningMember final : public ClusterMember {
              KeyedDone done) override {
     keys_->Query(topic, key, std::move(question), timeout, std::move(done));
   }
+  void QueryAllPartitions(absl::string_view topic, std::string question, absl::Duration timeout,
+                          PartitionAnswersDone done) override {
+    keys_->QueryAllPartitions(topic, std::move(question), timeout, std::move(done));
+  }
   [[nodiscard]] const NodeHealth& health() const { return *parts_->health; }
   [[nodiscard]] raft_topics::Plane* raft_plane() const { return parts_->raft.get(); }
 
@@ -359,6 +364,14 @@ absl::StatusOr<std::string> ClusterMember::Query(absl::string_view topic, absl::
       [&](KeyedDone done) { Query(topic, key, std::move(question), timeout, std::move(done)); });
 }
 
+absl::StatusOr<ClusterMember::PartitionAnswers> ClusterMember::QueryAllPartitions(absl::string_view topic,
+                                                                                  std::string question,
+                                                                                  absl::Duration timeout) {
+  if (absl::Status refusal = node::KeyService::CheckMayWait(); !refusal.ok()) return refusal;
+  return Await<absl::StatusOr<PartitionAnswers>>(
+      [&](PartitionAnswersDone done) { QueryAllPartitions(topic, std::move(question), timeout, std::move(done)); });
+}
+
 void ClusterMember::Write(absl::string_view /*topic*/, absl::string_view /*key*/, std::string /*record*/,
                           const WriteOptions& /*options*/, KeyedDone done) {
   if (done) std::move(done)(absl::UnimplementedError("this subclass of ClusterMember lacks Write"));
@@ -367,6 +380,11 @@ void ClusterMember::Write(absl::string_view /*topic*/, absl::string_view /*key*/
 void ClusterMember::Query(absl::string_view /*topic*/, absl::string_view /*key*/, std::string /*question*/,
                           absl::Duration /*timeout*/, KeyedDone done) {
   if (done) std::move(done)(absl::UnimplementedError("this subclass of ClusterMember lacks Query"));
+}
+
+void ClusterMember::QueryAllPartitions(absl::string_view /*topic*/, std::string /*question*/,
+                                       absl::Duration /*timeout*/, PartitionAnswersDone done) {
+  if (done) std::move(done)(absl::UnimplementedError("this subclass of ClusterMember lacks QueryAllPartitions"));
 }
 
 }  // namespace quorate

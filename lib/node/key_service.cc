@@ -13,6 +13,7 @@
 #include "quorate/kafka_errors.h"
 #include "quorum/calls/known_leader.h"
 #include "quorum/calls/refusals.h"
+#include "service/by_key/all_partitions.h"
 #include "service/member/queries.h"
 #include "service/proposal_codec.h"
 
@@ -39,6 +40,14 @@ absl::StatusOr<QueryAnswer> AskMachine(const ReplicaMachine& machine, absl::stri
 absl::StatusOr<std::string> EncodeKeyResult(const absl::StatusOr<Proposed>& result) {
   if (!result.ok()) return result.status();
   return service::EncodeProposed(*result);
+}
+
+absl::StatusOr<ClusterMember::PartitionAnswers> WithoutOffsets(service::AllAnswers all) {
+  if (!all.ok()) return all.status();
+  ClusterMember::PartitionAnswers answers;
+  for (absl::StatusOr<ReadAnswer>& one : *all)
+    one.ok() ? answers.emplace_back(std::move(one->answer)) : answers.emplace_back(one.status());
+  return answers;
 }
 
 // A node without a leader names the remedies of a single quorum, which here would recover the controllers.
@@ -115,7 +124,7 @@ void KeyService::Write(absl::string_view topic, absl::string_view key, std::stri
   call.records.push_back(std::move(record));
   call.frees_space = options.frees_space;
   call.host_version = options.host_version;
-  Call(std::move(call), std::move(done));
+  Call(std::move(call), std::move(done), service::CheckFollowsLeader(options));
 }
 
 void KeyService::Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout,
@@ -125,14 +134,35 @@ void KeyService::Query(absl::string_view topic, absl::string_view key, std::stri
   Call(std::move(call), std::move(done));
 }
 
+void KeyService::QueryAllPartitions(absl::string_view topic, std::string question, absl::Duration timeout,
+                                    ClusterMember::PartitionAnswersDone done) {
+  if (!done) done = [](const absl::StatusOr<ClusterMember::PartitionAnswers>&) {};
+  if (!gate_.Enter()) return std::move(done)(InstanceStopped());
+  service::CallToAll call{std::string(topic), std::move(question), timeout};
+  call.done = [this, done = std::move(done)](service::AllAnswers all) mutable {
+    port_.run_callback([&] { std::exchange(done, nullptr)(WithoutOffsets(std::move(all))); });
+  };
+  if (const absl::StatusOr<service::KeyRouter*> router = Router(); router.ok()) {
+    service::AskAllPartitions(**router, std::move(call));
+  } else {
+    std::move(call.done)(router.status());
+  }
+  gate_.Leave();
+}
+
 absl::StatusOr<std::string> KeyService::Wait(absl::FunctionRef<void(Done)> call) {
-  if (!service::KeyRouter::RunsHere()) return Await<absl::StatusOr<std::string>>(call);
+  if (absl::Status refusal = CheckMayWait(); !refusal.ok()) return refusal;
+  return Await<absl::StatusOr<std::string>>(call);
+}
+
+absl::Status KeyService::CheckMayWait() {
+  if (!service::KeyRouter::RunsHere()) return absl::OkStatus();
   return MakeError(
       Reason::kRefused, Outcome::kNotApplied,
       "a blocking call inside a callback would wait for its own thread; use the form that takes a callback");
 }
 
-void KeyService::Call(service::KeyCall call, Done done) {
+void KeyService::Call(service::KeyCall call, Done done, const absl::Status& refusal) {
   if (!done) done = [](const absl::StatusOr<std::string>&) {};
   if (!gate_.Enter()) return std::move(done)(InstanceStopped());
   call.done = [this, writes = !call.is_query, done = std::move(done)](absl::StatusOr<Proposed> result) mutable {
@@ -143,7 +173,7 @@ void KeyService::Call(service::KeyCall call, Done done) {
       std::exchange(done, nullptr)(std::move(result->results.front()));
     });
   };
-  if (const absl::StatusOr<service::KeyRouter*> router = Router(); router.ok()) {
+  if (const absl::StatusOr<service::KeyRouter*> router = refusal.ok() ? Router() : refusal; router.ok()) {
     (*router)->Call(std::move(call));
   } else {
     std::move(call.done)(router.status());

@@ -45,13 +45,17 @@ class KeyService : public std::enable_shared_from_this<KeyService> {
   void Write(absl::string_view topic, absl::string_view key, std::string record, const WriteOptions& options,
              Done done);
   void Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout, Done done);
-  // Waits for the one of them that `call` makes.
+  void QueryAllPartitions(absl::string_view topic, std::string question, absl::Duration timeout,
+                          ClusterMember::PartitionAnswersDone done);
+  // Refuses a thread that runs their callbacks.
+  static absl::Status CheckMayWait();
+  // Waits for the Write or Query that `call` makes.
   static absl::StatusOr<std::string> Wait(absl::FunctionRef<void(Done)> call);
 
  private:
   void Serve(InstancePort port);
   void Stop();
-  void Call(service::KeyCall call, Done done);
+  void Call(service::KeyCall call, Done done, const absl::Status& refusal = absl::OkStatus());
   absl::StatusOr<service::KeyRouter*> Router();
   // `remote` is null for this instance's own request.
   void OnRequest(service::KeyRequest request, const RpcRequest* remote, RpcReply reply);

@@ -230,6 +230,8 @@ void ProposalClientImpl::ProposeAll(std::vector<std::string> records, const Prop
 }
 
 void ProposalClientImpl::Write(std::string record, const WriteOptions& options, WriteDone done) {
+  if (absl::Status bad = service::CheckFollowsLeader(options); !bad.ok())
+    return done ? service::CallBack(done, std::move(bad)) : void();
   quorum::SessionWrite write{.terms = {options.host_version, options.frees_space},
                              .timeout = options.timeout,
                              .done = service::WithOneResult(quorum::HeedingRefusal(std::move(done)))};

@@ -21,6 +21,7 @@
 #include "base/threads.h"
 #include "quorate/record.h"
 #include "quorum/calls/write_session.h"
+#include "service/by_key/router_inbox.h"
 #include "service/client/call_errors.h"
 #include "service/client/server_watch.h"
 #include "service/proposal_codec.h"
@@ -40,35 +41,6 @@ constexpr absl::Duration kRoutesInterval = absl::Milliseconds(500);
 constexpr absl::Duration kLookupTimeout = absl::Seconds(5);
 // An RPC outlasts its call, so that the leader's verdict at the deadline can arrive.
 constexpr absl::Duration kKeyRpcGrace = absl::Milliseconds(40);
-
-thread_local bool works_for_router = false;
-
-// The way onto the router's executor. Replicas and connections may respond after the router has gone.
-class RouterInbox {
- public:
-  explicit RouterInbox(Executor* executor) : executor_(executor) {}
-
-  template <typename Work>
-  void Post(Work work, std::optional<Instant> when = std::nullopt) {
-    Task task = [work = std::move(work)]() mutable {
-      const bool before = std::exchange(works_for_router, true);
-      work();
-      works_for_router = before;
-    };
-    const MutexLock lock(mutex_);
-    if (executor_ == nullptr) return;
-    if (!when.has_value()) return executor_->Post(std::move(task));
-    executor_->PostAt(*when, std::move(task));
-  }
-  void Close() {
-    const MutexLock lock(mutex_);
-    executor_ = nullptr;
-  }
-
- private:
-  Mutex mutex_;
-  Executor* executor_ QUORATE_GUARDED_BY(mutex_);
-};
 
 // A server may be the wrong one, or no ClusterMember at all. An RPC's timeout is capped, so it can pass before the
 // call's.
@@ -98,7 +70,11 @@ class KeyRouterImpl final : public KeyRouter {
   ~KeyRouterImpl() override { Close(); }
 
   void Call(KeyCall call) override;
+  void RunAt(Instant when, Task task) override {
+    inbox_->Post([task = std::move(task)]() mutable { std::move(task)(); }, when);
+  }
   void Close() override;
+  [[nodiscard]] const KeyRouterParts& parts() const override { return parts_; }
   [[nodiscard]] ProposalClient::Counters counters() const override {
     return {.sent = sent_.load(), .retries = retries_.load(), .redirects = redirects_.load()};
   }
@@ -311,7 +287,9 @@ void KeyRouterImpl::Route(Arrival&& call) {
     Enlist({std::move(given), call.bytes, call.deadline});
     return LookUp(&topic);
   }
-  const int32_t index = PartitionOfKey(given.key, static_cast<int32_t>(topic.routes->replicas.size()));
+  const int32_t index = given.choose_partition
+                            ? given.choose_partition(*topic.routes)
+                            : PartitionOfKey(given.key, static_cast<int32_t>(topic.routes->replicas.size()));
   PartitionPtr& partition = topic.partitions[index];
   if (partition == nullptr) {
     partition = std::make_shared<Partition>();

@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "quorate/limits.h"
@@ -34,7 +35,14 @@ struct KeyCall {
   int32_t host_version = 0;
   // A success has one result for each record.
   absl::AnyInvocable<void(absl::StatusOr<Proposed>)&&> done = {};
+  // For a query, instead of `key`. It runs on the executor, and again if the topic is replaced. It may begin calls.
+  std::function<int32_t(const KeyRoutes&)> choose_partition = {};
 };
+
+inline absl::StatusOr<ReadAnswer> AsReadAnswer(absl::StatusOr<Proposed> queried) {
+  if (!queried.ok()) return queried.status();
+  return ReadAnswer{queried->base_offset, std::move(queried->results.front())};
+}
 
 struct KeyRouterParts {
   Clock* clock = nullptr;
@@ -61,9 +69,12 @@ class KeyRouter {
 
   // `done` runs once; inside this call if the call is refused.
   virtual void Call(KeyCall call) = 0;
+  // Runs `task` on the executor, unless the router is closed first.
+  virtual void RunAt(Instant when, Task task) = 0;
   // Ends the open calls on the calling thread, and refuses further ones. Idempotent. Not from a callback.
   virtual void Close() = 0;
   [[nodiscard]] virtual ProposalClient::Counters counters() const = 0;
+  [[nodiscard]] virtual const KeyRouterParts& parts() const = 0;  // only `clock` and the window stay the same
 };
 
 }  // namespace quorate::service

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "quorum/calls/refusals.h"
+#include "service/by_key/all_partitions.h"
 #include "service/by_key/key_router.h"
 #include "service/client/call_errors.h"
 #include "service/proposal_link.h"
@@ -24,6 +25,8 @@ class TopicClient final : public ProposalClient {
   }
 
   void WriteByKey(absl::string_view key, std::string record, const WriteOptions& options, WriteDone done) override {
+    if (absl::Status bad = CheckFollowsLeader(options); !bad.ok())
+      return done ? CallBack(done, std::move(bad)) : void();
     KeyCall call{.topic = topic_,
                  .key = std::string(key),
                  .timeout = options.timeout,
@@ -63,11 +66,14 @@ class TopicClient final : public ProposalClient {
     KeyCall call{.topic = topic_, .key = std::string(key), .is_query = true, .timeout = timeout};
     call.records.emplace_back(query);
     call.done = [done = std::move(done)](absl::StatusOr<Proposed> result) mutable {
-      if (!done) return;
-      if (!result.ok()) return std::move(done)(result.status());
-      std::move(done)(ReadAnswer{result->base_offset, std::move(result->results.front())});
+      if (done) std::move(done)(AsReadAnswer(std::move(result)));
     };
     router_->Call(std::move(call));
+  }
+
+  void ReadAllPartitions(absl::string_view query, absl::Duration timeout, PartitionReadsDone done) override {
+    if (!done) done = [](const AllAnswers&) {};
+    AskAllPartitions(*router_, {topic_, std::string(query), timeout, std::move(done)});
   }
 
   void Close() override { router_->Close(); }

@@ -47,6 +47,13 @@ inline absl::Status CheckCall(size_t records, size_t bytes, absl::Duration timeo
   return absl::OkStatus();
 }
 
+// Calls by key and a ProposalClient follow the leader, in sessions of their own.
+inline absl::Status CheckFollowsLeader(const WriteOptions& options) {
+  if (!options.expected_epoch.has_value() && !options.id.has_value()) return absl::OkStatus();
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                   "only a QuorumMember takes WriteOptions::expected_epoch and WriteOptions::id");
+}
+
 inline absl::Status KeyWithoutTopic() {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a key needs ProposalClientOptions::topic");
 }

@@ -9,9 +9,9 @@
 namespace quorate {
 namespace {
 
-template <typename Begin>
-absl::StatusOr<std::string> AwaitClientWrite(Begin begin) {
-  if (service::client_callback_depth == 0) return Await<absl::StatusOr<std::string>>(std::move(begin));
+template <typename Result = std::string, typename Begin>
+absl::StatusOr<Result> AwaitClientCall(Begin begin) {
+  if (service::client_callback_depth == 0) return Await<absl::StatusOr<Result>>(std::move(begin));
   return MakeError(
       Reason::kRefused, Outcome::kNotApplied,
       "a blocking call inside a callback would wait for its own thread; use the form that takes a callback");
@@ -20,12 +20,12 @@ absl::StatusOr<std::string> AwaitClientWrite(Begin begin) {
 }  // namespace
 
 absl::StatusOr<std::string> ProposalClient::Write(std::string record, const WriteOptions& options) {
-  return AwaitClientWrite([&](WriteDone done) { Write(std::move(record), options, std::move(done)); });
+  return AwaitClientCall([&](WriteDone done) { Write(std::move(record), options, std::move(done)); });
 }
 
 absl::StatusOr<std::string> ProposalClient::WriteByKey(absl::string_view key, std::string record,
                                                        const WriteOptions& options) {
-  return AwaitClientWrite([&](WriteDone done) { WriteByKey(key, std::move(record), options, std::move(done)); });
+  return AwaitClientCall([&](WriteDone done) { WriteByKey(key, std::move(record), options, std::move(done)); });
 }
 
 void ProposalClient::Write(std::string /*record*/, const WriteOptions& /*options*/, WriteDone done) {
@@ -40,6 +40,19 @@ void ProposalClient::WriteByKey(absl::string_view /*key*/, std::string /*record*
 void ProposalClient::ReadByKey(absl::string_view /*key*/, absl::string_view /*query*/, absl::Duration /*timeout*/,
                                absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>) &&> done) {
   if (done) service::CallBack(done, service::KeyWithoutTopic());
+}
+
+absl::StatusOr<ProposalClient::PartitionReads> ProposalClient::ReadAllPartitions(absl::string_view query,
+                                                                                 absl::Duration timeout) {
+  return AwaitClientCall<PartitionReads>(
+      [&](PartitionReadsDone done) { ReadAllPartitions(query, timeout, std::move(done)); });
+}
+
+void ProposalClient::ReadAllPartitions(absl::string_view /*query*/, absl::Duration /*timeout*/,
+                                       PartitionReadsDone done) {
+  if (!done) return;
+  service::CallBack(done, MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                                    "ReadAllPartitions needs ProposalClientOptions::topic"));
 }
 
 }  // namespace quorate

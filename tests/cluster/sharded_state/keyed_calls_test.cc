@@ -14,6 +14,7 @@
 #include "quorate/blocking.h"
 #include "quorate/cluster_member.h"
 #include "quorate/proposal_client.h"
+#include "quorate/record.h"
 #include "service/by_key/key_codec.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
@@ -318,6 +319,48 @@ TEST_CASE_METHOD(Counters, "A partition takes writes beside its deferred query, 
     *is_released = true;
   });
   CHECK(Shown(scanned) == "1");
+}
+
+TEST_CASE_METHOD(Counters, "An instance and a client put one question to all partitions", "[keyed_calls]") {
+  Open(Options(1, 1));
+  ClusterMember& outsider = Open(Options(2));
+  const auto client = ProposalClient::Create({.servers = {controller}, .topic = "counts"}).value();
+  REQUIRE(Shown(WriteFrom(*client, "a")) == "1");
+  const ClusterMember::PartitionAnswers answers = outsider.QueryAllPartitions("counts", "a", kPatience).value();
+  const ProposalClient::PartitionReads reads = client->ReadAllPartitions("a", kPatience).value();
+  REQUIRE((answers.size() == 4 && reads.size() == 4));
+  for (size_t partition = 0; partition < 4; ++partition) {
+    const bool has_key = static_cast<int32_t>(partition) == PartitionOfKey("a", 4);
+    CHECK((has_key ? answers[partition].value() == "1" : absl::IsNotFound(answers[partition].status())));
+    CHECK((has_key ? reads[partition].value().answer == "1" : absl::IsNotFound(reads[partition].status())));
+  }
+
+  CHECK_THAT(outsider.QueryAllPartitions("typo", "a", absl::Milliseconds(50)).status().ToString(),
+             Contains("typo wasn't found"));
+  CHECK_THAT(ProposalClient::Create({.servers = {controller}}).value()->ReadAllPartitions("a").status().ToString(),
+             Contains("::topic"));
+  const auto nested = Await<absl::Status>([&](auto done) {
+    outsider.QueryAllPartitions("counts", "a", kPatience, [&outsider, done](const auto& /*answers*/) {
+      done(outsider.QueryAllPartitions("counts", "a").status());
+    });
+  });
+  CHECK(ReasonOf(nested) == Reason::kRefused);
+  RequireOk(outsider.Shutdown(kPatience));
+  CHECK(ReasonOf(outsider.QueryAllPartitions("counts", "a").status()) == Reason::kShuttingDown);
+}
+
+TEST_CASE_METHOD(Counters, "Calls by key and clients refuse a write's epoch and id", "[keyed_calls]") {
+  ClusterMember& member = Open(Options(1, 1));
+  const auto keyed = ProposalClient::Create({.servers = {controller}, .topic = "counts"}).value();
+  const auto plain = ProposalClient::Create({.servers = {controller}}).value();
+  for (const WriteOptions& options : {WriteOptions{.expected_epoch = Epoch(1)}, WriteOptions{.id = ProposalId()}}) {
+    for (const Reply& reply : {member.Write("counts", "a", "a", options), keyed->WriteByKey("a", "a", options),
+                               plain->Write("a", options)}) {
+      CHECK(ReasonOf(reply.status()) == Reason::kInvalidArgument);
+      CHECK_THAT(Shown(reply), Contains("only a QuorumMember"));
+    }
+  }
+  CHECK(Shown(WriteFrom(*keyed, "a")) == "1");
 }
 
 TEST_CASE_METHOD(Counters, "A topic with state machines is checked at Open", "[keyed_calls]") {
