@@ -132,6 +132,18 @@ struct QuorumMemberOptions {
 // kInvalidArgument if the list is empty or malformed, or repeats an id or an address.
 absl::StatusOr<std::vector<Voter>> ParseMembers(absl::string_view text);
 
+namespace internal {
+// Takes whatever a WriteDone takes. With a WriteDone in its place, clang 14 fails on Write(record, {.timeout = t}),
+// inside Abseil's constructor for the overload that isn't meant.
+struct WriteCallback {
+  WriteCallback() = default;
+  template <typename F, typename = std::enable_if_t<std::is_convertible_v<F, WriteDone>>>
+  WriteCallback(F callback) : done(std::move(callback)) {}  // NOLINT(google-explicit-constructor)
+
+  WriteDone done;
+};
+}  // namespace internal
+
 class QuorumMember {
  public:
   // Blocks while the log is recovered. If a step fails, Open closes everything that it has opened, and returns that
@@ -173,8 +185,7 @@ class QuorumMember {
   void Write(std::string record, const WriteOptions& options, WriteDone done);
   // The same with only a timeout.
   absl::StatusOr<std::string> Write(std::string record, absl::Duration timeout);
-  void Write(std::string record, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done,
-             absl::Duration timeout = absl::Seconds(5));
+  void Write(std::string record, internal::WriteCallback done, absl::Duration timeout = absl::Seconds(5));
 
   // Opens a session for a client of the application's own protocol, to be used in WriteOptions::id. These sessions
   // count toward QuorumOptions::sessions_max. After an error, call it again.

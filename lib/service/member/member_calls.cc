@@ -100,8 +100,8 @@ absl::StatusOr<std::string> QuorumMember::Write(std::string record, absl::Durati
   return Write(std::move(record), WriteOptions{.timeout = timeout});
 }
 
-void QuorumMember::Write(std::string record, WriteDone done, absl::Duration timeout) {
-  Write(std::move(record), WriteOptions{.timeout = timeout}, std::move(done));
+void QuorumMember::Write(std::string record, internal::WriteCallback done, absl::Duration timeout) {
+  Write(std::move(record), WriteOptions{.timeout = timeout}, std::move(done.done));
 }
 
 absl::StatusOr<SessionId> QuorumMember::OpenSession(absl::Duration timeout) {
