@@ -7,7 +7,8 @@
 // that it can't parse. Suppose that an upgraded member wrote the new format as soon as it became leader. Every member
 // that isn't upgraded yet would stop, and the quorum could lose its majority.
 // To prevent this, give your program a version number, called the host version. Raise the number with each release that
-// introduces a new format. Before you write the new format, check the members' versions in one of these two ways:
+// introduces a new format, or computes its digest in another way: in a comparison, only members of one version outvote
+// each other. Before you write the new format, check the members' versions in one of these two ways:
 //
 //   options.host_version = 2;                      // QuorumOptions: this program reads whatever version 2 writes
 //

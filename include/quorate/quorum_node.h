@@ -18,7 +18,7 @@
 // node that is destroyed by its own callback ends behind its back (docs/manual/application-process.md). A callback that
 // is null means that you don't care. Should your code keep the apply thread for longer than timeouts.apply_stall while
 // records or reads wait, a call whose deadline has passed ends on another thread, with an error. Nothing else but
-// QuorumOptions::validate ever runs beside Apply.
+// QuorumOptions::validate and the work of RunBesideApply ever runs beside Apply.
 #ifndef QUORATE_QUORUM_NODE_H_
 #define QUORATE_QUORUM_NODE_H_
 
@@ -97,6 +97,7 @@ struct QuorumOptions {
   std::function<absl::Status(absl::string_view record)> validate = {};
   // Returns a checksum of the whole state, for CompareReplicas: at most 1,024 bytes, and equal for equal states. It
   // runs on the apply thread, between two calls of Apply. An error or an exception costs only that comparison.
+  // A release that computes it in another way must raise `host_version`, or a comparison during the roll outvotes it.
   std::function<absl::StatusOr<std::string>()> digest = {};
   // Proposals fail with kDiskFull while the log's disk has less free (docs/manual/state-on-disk.md). Unset: 64 MiB, and
   // less on a disk below 1,280 MiB. 0: no reserve. It needs QuorumDependencies::files and ::snapshots, which a
