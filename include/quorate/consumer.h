@@ -127,6 +127,9 @@ struct ConsumerOptions {
   absl::Duration session_timeout = absl::Seconds(45);      // session.timeout.ms
   absl::Duration heartbeat_interval = absl::Seconds(3);    // heartbeat.interval.ms
   absl::Duration max_poll_interval = absl::Minutes(5);     // max.poll.interval.ms: longest gap between Polls
+
+  // max.poll.records: the most records that one Poll returns, with Assign too. Positions and commits stop behind them.
+  size_t max_poll_records = 500;
 };
 
 // These callbacks run inside Poll, on its thread, and may call the consumer. Each may be null. Rebalances are eager:
@@ -181,10 +184,10 @@ class Consumer {
   // The next offset that Poll reads; nullopt while it isn't known.
   [[nodiscard]] virtual std::optional<Offset> Position(const TopicPartition& partition) const = 0;
 
-  // Blocks until an assigned partition has records. Returns an empty result after `timeout`. With a zero timeout, Poll
-  // returns only prefetched records and never blocks, so it also works on a simulated clock. An error concerns either
-  // the group or a single partition, for example a partition that doesn't exist. If the error persists, it is reported
-  // again.
+  // Blocks until an assigned partition has records, and returns at most max_poll_records. Returns an empty result after
+  // `timeout`. With a zero timeout, Poll returns only prefetched records and never blocks, so it also works on a
+  // simulated clock. An error concerns either the group or a single partition, for example a partition that doesn't
+  // exist. If the error persists, it is reported again.
   virtual absl::StatusOr<Polled> Poll(absl::Duration timeout) = 0;
 
   // Commits positions for the group. `done` gets OK once the positions are on the disks of all in-sync replicas.

@@ -394,6 +394,7 @@ absl::Status CheckOptions(const ConsumerOptions& options) {
   if (options.partition_bytes < 1 || options.buffer_bytes < 1) {
     absl::StrAppend(&problems, "\npartition_bytes, buffer_bytes: must be at least 1");
   }
+  if (options.max_poll_records < 1) absl::StrAppend(&problems, "\nmax_poll_records: must be at least 1");
   for (const absl::Duration time :
        {options.auto_commit_interval, options.session_timeout, options.heartbeat_interval, options.max_poll_interval}) {
     if (time >= absl::Milliseconds(1) && time <= absl::Hours(24)) continue;

@@ -1,6 +1,7 @@
 #include "broker/client/prefetcher.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -234,24 +235,25 @@ void Prefetcher::OnFetched(const TopicPartition& partition, uint64_t generation,
   assigned->fetching = false;
 }
 
-absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Duration wait) {
+absl::StatusOr<std::vector<Prefetcher::Readable>> Prefetcher::AwaitReadable(absl::Duration wait) {
   const Instant now = node_->Now().value_or(Instant());
   const MutexLock lock(mutex_);
   for (const auto& [partition, assigned] : assigned_) {
     if (assigned.paused) continue;
-    if (assigned.ready.has_value()) wait = absl::ZeroDuration();
+    if (assigned.ready.has_value() || assigned.decoded.has_value()) wait = absl::ZeroDuration();
     if (!assigned.fetching) wait = std::min(wait, assigned.backoff_until - now);
   }
   if (closed_.ok() && !interrupted_ && wait > absl::ZeroDuration()) changed_.WaitFor(mutex_, wait);
   if (!closed_.ok()) return closed_;
   // If Interrupt() cut the wait short, return nothing, because a rebalance may be about to revoke these partitions.
-  std::vector<Taken> taken;
-  if (std::exchange(interrupted_, false) && wait > absl::ZeroDuration()) return taken;
+  std::vector<Readable> readable;
+  if (std::exchange(interrupted_, false) && wait > absl::ZeroDuration()) return readable;
   Assigned* failed = nullptr;
   bool has_records = false;
   for (auto& [partition, assigned] : assigned_) {
-    if (assigned.paused || !assigned.ready.has_value()) continue;
-    has_records |= assigned.ready->ok();
+    if (assigned.paused) continue;
+    has_records |= assigned.has_records();
+    if (!assigned.ready.has_value()) continue;
     // If several partitions have errors, let them take turns: report the partition whose backoff ended first.
     if (!assigned.ready->ok() && (failed == nullptr || assigned.backoff_until < failed->backoff_until)) {
       failed = &assigned;
@@ -271,37 +273,85 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
   for (size_t i = 0; i < assigned_.size(); ++i, ++next) {
     if (next == assigned_.end()) next = assigned_.begin();
     auto& [partition, assigned] = *next;
-    if (assigned.paused || !assigned.ready.has_value() || !assigned.ready->ok()) continue;
-    bytes += BytesOf(**assigned.ready);
-    if (bytes > options_.buffer_bytes && !taken.empty()) {
+    if (assigned.paused || !assigned.has_records()) continue;
+    bytes += assigned.decoded.has_value() ? assigned.decoded->bytes : BytesOf(**assigned.ready);
+    if (bytes > options_.buffer_bytes && !readable.empty()) {
       first_to_take_ = partition;
       break;
     }
-    taken.push_back({partition, assigned.generation, *std::move(*assigned.ready)});
-    assigned.ready.reset();  // `fetching` stays set until Take has decoded the records and knows the next offset
+    readable.push_back({partition, assigned.generation});
   }
-  return taken;
+  return readable;
+}
+
+void Prefetcher::Decode(const Readable& readable) {
+  RelockableLock lock(mutex_);
+  Assigned* assigned = FindLocked(readable.partition, readable.generation);
+  if (assigned == nullptr || !assigned->ready.has_value() || !assigned->ready->ok()) return;
+  // `fetching` stays set until the last record is taken.
+  const RawRecords raw = **std::exchange(assigned->ready, std::nullopt);
+  lock.Unlock();
+  absl::StatusOr<FetchedRecords> records = DecodeRecords(raw);
+  if (records.ok() && records->records.size() > options_.max_poll_records) {
+    // Each Poll gets a copy of this list, which has an entry for each compressed batch.
+    records->memory = {std::make_shared<const decltype(records->memory)>(std::move(records->memory))};
+  }
+  lock.Lock();
+  assigned = FindLocked(readable.partition, readable.generation);
+  if (assigned == nullptr) return;
+  changed_.NotifyAll();
+  if (!records.ok()) {
+    assigned->ready.emplace(records.status());  // the next Take returns the error
+    return;
+  }
+  assigned->from = ReadFrom::At(raw.from);
+  assigned->topic = raw.topic;
+  assigned->decoded = Decoded{*std::move(records), 0, BytesOf(raw)};
+}
+
+FetchedRecords Prefetcher::Cut(Assigned* assigned, size_t count) {
+  Decoded& decoded = *assigned->decoded;
+  std::vector<ConsumerRecord>& records = decoded.fetched.records;
+  const auto first = records.begin() + static_cast<ptrdiff_t>(decoded.returned);
+  FetchedRecords cut;
+  if (count >= records.size() - decoded.returned) {
+    records.erase(records.begin(), first);
+    cut = std::move(decoded.fetched);
+    assigned->decoded.reset();
+    assigned->fetching = false;
+  } else {
+    const auto end = first + static_cast<ptrdiff_t>(count);
+    cut.records.assign(std::make_move_iterator(first), std::make_move_iterator(end));
+    cut.next = end->offset;
+    cut.high_watermark = decoded.fetched.high_watermark;
+    cut.memory = decoded.fetched.memory;
+    decoded.returned += count;
+  }
+  assigned->from = ReadFrom::At(cut.next);
+  return cut;
 }
 
 absl::StatusOr<Consumer::Polled> Prefetcher::Take(absl::Duration wait) {
   StartFetches(false);
-  absl::StatusOr<std::vector<Taken>> taken = TakeReady(wait);
-  if (!taken.ok()) return taken.status();
+  absl::StatusOr<std::vector<Readable>> readable = AwaitReadable(wait);
+  if (!readable.ok()) return readable.status();
   Consumer::Polled polled;
-  for (Taken& each : *taken) {
-    absl::StatusOr<FetchedRecords> records = DecodeRecords(each.raw);
+  size_t room = options_.max_poll_records;
+  for (const Readable& each : *readable) {
+    if (room > 0) Decode(each);
     const MutexLock lock(mutex_);
     Assigned* const assigned = FindLocked(each.partition, each.generation);
     if (assigned == nullptr) continue;
-    changed_.NotifyAll();
-    if (!records.ok()) {
-      assigned->ready.emplace(records.status());  // the next Take returns the error
-      continue;
+    if (room > 0 && assigned->decoded.has_value()) {
+      FetchedRecords cut = Cut(assigned, room);
+      room -= cut.records.size();
+      if (!cut.records.empty()) polled.emplace_back(each.partition, std::move(cut));
+      changed_.NotifyAll();
     }
-    assigned->from = ReadFrom::At(records->next);
-    assigned->topic = each.raw.topic;
-    assigned->fetching = false;
-    if (!records->records.empty()) polled.emplace_back(std::move(each.partition), *std::move(records));
+    if (room == 0 && assigned->has_records()) {
+      first_to_take_ = each.partition;
+      break;
+    }
   }
   StartFetches(false);
   return polled;

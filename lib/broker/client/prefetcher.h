@@ -1,11 +1,14 @@
 // File: broker/client/prefetcher.h
 //
 // Keeps the positions of a consumer's assigned partitions, and fetches records before Consumer::Poll needs them. The
-// prefetcher buffers at most one fetch response per partition. As soon as Poll takes a response, the partition's next
-// fetch begins. Fetching thus overlaps with the application's work. The thread that calls Poll decodes the records.
-// Each partition goes through these states:
+// prefetcher buffers at most one fetch response per partition. As soon as Poll takes a response's last record, the
+// partition's next fetch begins. Fetching thus overlaps with the application's work. The thread that calls Poll decodes
+// the records. Each partition goes through these states:
 //
-//   idle → fetching → ready → taken → idle …
+//   idle → fetching → ready → decoded → idle …
+//
+// A response may have more records than one Poll returns. The next Poll then continues with that response, so that the
+// other responses stay compressed.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_CLIENT_PREFETCHER_H_
@@ -62,20 +65,28 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   void Close(const absl::Status& cause);
 
  private:
+  // A response of which Take hasn't returned all records yet.
+  struct Decoded {
+    FetchedRecords fetched;
+    size_t returned = 0;  // the number of records at the front that Take has moved out
+    size_t bytes = 0;     // before decompression
+  };
   struct Assigned {
-    std::optional<ReadFrom> from;  // the position of the next fetch
+    std::optional<ReadFrom> from;  // the position of the next record that Take returns
     TopicId topic;                 // the id of the topic that `from` refers to; zero if not known yet
     uint64_t generation = 0;       // changes at each Assign or Seek, so that older fetch responses are dropped
     bool paused = false;
     bool fetching = false;                            // true from the start of a fetch until Take() has used its result
     bool awaited = false;                             // LookUpPositions is waiting for this partition's offset
     std::optional<absl::StatusOr<RawRecords>> ready;  // the fetch's response or error, until Take returns it
+    std::optional<Decoded> decoded;
     Instant backoff_until;
+
+    [[nodiscard]] bool has_records() const { return decoded.has_value() || (ready.has_value() && ready->ok()); }
   };
-  struct Taken {
+  struct Readable {
     TopicPartition partition;
     uint64_t generation = 0;
-    RawRecords raw;
   };
 
   Assigned StartLocked(const std::optional<NodeView>& view, const TopicPartition& partition,
@@ -84,7 +95,12 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   Assigned* FindLocked(const TopicPartition& partition, uint64_t generation) QUORATE_REQUIRES(mutex_);
   void StartFetches(bool lookups_only) QUORATE_EXCLUDES(mutex_);
   void OnFetched(const TopicPartition& partition, uint64_t generation, absl::StatusOr<RawRecords> raw);
-  absl::StatusOr<std::vector<Taken>> TakeReady(absl::Duration wait);
+  // Returns the partitions that have records, in the order in which Take serves them, or one partition's error.
+  absl::StatusOr<std::vector<Readable>> AwaitReadable(absl::Duration wait);
+  // Turns the partition's ready response, if it has one, into Assigned::decoded.
+  void Decode(const Readable& readable) QUORATE_EXCLUDES(mutex_);
+  // Moves at most `count` decoded records out, and advances the position behind them.
+  static FetchedRecords Cut(Assigned* assigned, size_t count);
 
   const std::shared_ptr<LocalNode> node_;
   const ConsumerOptions options_;
