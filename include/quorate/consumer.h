@@ -130,6 +130,10 @@ struct ConsumerOptions {
 
   // max.poll.records: the most records that one Poll returns, with Assign too. Positions and commits stop behind them.
   size_t max_poll_records = 500;
+  // Whether the auto_commit of Unsubscribe and of the destructor covers the records of the last Poll. It never does
+  // while an exception unwinds the stack. Set it to false if a handler can fail in another way, such as by returning an
+  // error: the partition's next owner then gets those records again.
+  bool commit_last_poll = true;
 };
 
 // These callbacks run inside Poll, on its thread, and may call the consumer. Each may be null. Rebalances are eager:
@@ -166,8 +170,8 @@ class Consumer {
   // `node` must be a broker, but needn't be started yet. Fails with kInvalidArgument if the node or an option is
   // unsuitable.
   static absl::StatusOr<std::unique_ptr<Consumer>> Create(Node* node, ConsumerOptions options);
-  // The destructor leaves the group like Unsubscribe, but runs no rebalance callback. Pending calls then fail with
-  // kShuttingDown before the destructor returns. No callback runs afterwards.
+  // The destructor commits and leaves the group like Unsubscribe (see commit_last_poll), but runs no rebalance
+  // callback. Pending calls then fail with kShuttingDown before the destructor returns. No callback runs afterwards.
   virtual ~Consumer() = default;
 
   // Fetches records of one partition, starting at `from`, and passes them to `done`. An offset outside the log fails

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <exception>
 #include <future>
 #include <optional>
 #include <utility>
@@ -74,6 +75,7 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
     prefetcher_->Interrupt();
   }
   void Commit(const Positions& positions, Consumer::CommitDone done) {
+    prefetcher_->OnCommit(positions);
     offsets_->Commit(positions, membership(), prefetcher_->Topics(), std::move(done));
   }
   ConsumerOffsets& offsets() { return *offsets_; }
@@ -93,8 +95,9 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   absl::Status ServeGroup(const SubscriptionPtr& subscription);
   absl::Status OnAssigned(const SubscriptionPtr& subscription, const GroupEvent& event);
   absl::Status OnRevoked(const SubscriptionPtr& subscription, bool lost);
-  void AutoCommit() {
-    if (options_.auto_commit) offsets_->AutoCommit(prefetcher_->KnownPositions(), membership(), prefetcher_->Topics());
+  void AutoCommit(LastPoll last_poll) {
+    if (!options_.auto_commit) return;
+    offsets_->AutoCommit(prefetcher_->KnownPositions(last_poll), membership(), prefetcher_->Topics());
   }
 
   const std::shared_ptr<LocalNode> node_;
@@ -214,7 +217,7 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
   }
   absl::Status status;
   if (owned && calls_back) status = RunRebalanceCallback(subscription->callbacks.on_revoked, prefetcher_->Assignment());
-  AutoCommit();
+  AutoCommit(options_.commit_last_poll && std::uncaught_exceptions() == 0 ? LastPoll::kIncluded : LastPoll::kOmitted);
   {
     const MutexLock lock(mutex_);
     membership_ = {};
@@ -235,6 +238,7 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
 absl::StatusOr<Consumer::Polled> ConsumerCore::Poll(absl::Duration timeout) {
   // Poll blocks the thread in real time, so use the system clock. The node's clock may be simulated.
   const Instant until = SystemClock()->Now() + std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24));
+  prefetcher_->OnPoll();
   while (true) {
     SubscriptionPtr subscription;
     {
@@ -267,7 +271,7 @@ absl::Status ConsumerCore::ServeGroup(const SubscriptionPtr& subscription) {
     commits = now >= next_auto_commit_;
     if (commits) next_auto_commit_ = now + options_.auto_commit_interval;
   }
-  if (commits && !offsets_->IsCommitting()) AutoCommit();
+  if (commits && !offsets_->IsCommitting()) AutoCommit(LastPoll::kIncluded);
   absl::Status status;
   while (status.ok()) {
     const std::optional<GroupEvent> event = subscription->member->TakeEvent();
@@ -316,7 +320,7 @@ absl::Status ConsumerCore::OnRevoked(const SubscriptionPtr& subscription, bool l
   {
     const MutexLock lock(mutex_);
     if (subscription_ != subscription) return status;
-    if (options_.auto_commit && !lost) positions = prefetcher_->KnownPositions();
+    if (options_.auto_commit && !lost) positions = prefetcher_->KnownPositions(LastPoll::kIncluded);
     topics = prefetcher_->Topics();
     member = membership_;
     prefetcher_->Assign({});

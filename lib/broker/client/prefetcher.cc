@@ -145,13 +145,30 @@ std::optional<Offset> Prefetcher::Position(const TopicPartition& partition) {
   return found == assigned_.end() ? std::nullopt : OffsetOf(found->second.from);
 }
 
-Positions Prefetcher::KnownPositions() {
+Positions Prefetcher::KnownPositions(LastPoll last_poll) {
   Positions positions;
   const MutexLock lock(mutex_);
   for (const auto& [partition, assigned] : assigned_) {
-    if (const std::optional<Offset> offset = OffsetOf(assigned.from)) positions.emplace_back(partition, *offset);
+    const bool omits = last_poll == LastPoll::kOmitted && assigned.unhandled.has_value();
+    const std::optional<Offset> offset = omits ? assigned.unhandled : OffsetOf(assigned.from);
+    if (offset.has_value()) positions.emplace_back(partition, *offset);
   }
   return positions;
+}
+
+void Prefetcher::OnPoll() {
+  const MutexLock lock(mutex_);
+  for (auto& [partition, assigned] : assigned_) assigned.unhandled.reset();
+}
+
+void Prefetcher::OnCommit(const Positions& positions) {
+  const MutexLock lock(mutex_);
+  for (const auto& [partition, offset] : positions) {
+    const auto found = assigned_.find(partition);
+    if (found == assigned_.end()) continue;
+    std::optional<Offset>& unhandled = found->second.unhandled;
+    if (unhandled.has_value()) unhandled = std::max(*unhandled, offset);
+  }
 }
 
 TopicIds Prefetcher::Topics() {
@@ -327,6 +344,7 @@ FetchedRecords Prefetcher::Cut(Assigned* assigned, size_t count) {
     cut.memory = decoded.fetched.memory;
     decoded.returned += count;
   }
+  if (!cut.records.empty() && !assigned->unhandled.has_value()) assigned->unhandled = cut.records.front().offset;
   assigned->from = ReadFrom::At(cut.next);
   return cut;
 }

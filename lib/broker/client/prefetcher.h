@@ -32,6 +32,10 @@ namespace quorate::client {
 // The position at which `policy` starts reading; nullopt for kError.
 std::optional<ReadFrom> ResetOf(OffsetReset policy);
 
+// Whether positions lie behind the records of the last Poll, which the application may not have handled, or before
+// them.
+enum class LastPoll : uint8_t { kIncluded, kOmitted };
+
 class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
  public:
   // The start position of each partition. For a partition whose position is nullopt, Take() returns an error until the
@@ -53,7 +57,11 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   std::vector<TopicPartition> Assignment();
   std::optional<Offset> Position(const TopicPartition& partition);
   // Returns the positions of those partitions whose position is already resolved to an offset.
-  Positions KnownPositions();
+  Positions KnownPositions(LastPoll last_poll);
+  // The application polls again, so it has handled all records that Take has returned.
+  void OnPoll();
+  // The application has handled the records before `positions`, because it commits them.
+  void OnCommit(const Positions& positions);
   // Returns the ids of the topics that the positions refer to.
   TopicIds Topics();
 
@@ -80,6 +88,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
     bool awaited = false;                             // LookUpPositions is waiting for this partition's offset
     std::optional<absl::StatusOr<RawRecords>> ready;  // the fetch's response or error, until Take returns it
     std::optional<Decoded> decoded;
+    std::optional<Offset> unhandled;  // where the records of the last Poll begin, if it returned any
     Instant backoff_until;
 
     [[nodiscard]] bool has_records() const { return decoded.has_value() || (ready.has_value() && ready->ok()); }

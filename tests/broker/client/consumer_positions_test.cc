@@ -69,5 +69,39 @@ TEST_CASE("A partition with a backlog doesn't starve the others", "[positions]")
   CHECK(polls <= 10);
 }
 
+TEST_CASE("A consumer doesn't commit its last Poll while an exception unwinds", "[positions]") {
+  GroupCluster cluster(1, 1);
+  cluster.Fill(0, 1000);
+  const int polls = GENERATE(1, 2);
+  const auto fail_in_handler = [&] {
+    const std::unique_ptr<Consumer> consumer = cluster.Subscribe(1);
+    for (int i = 0; i < polls; ++i) cluster.PollRecords(*consumer);
+    throw std::runtime_error("the database is down");
+  };
+  CHECK_THROWS_AS(fail_in_handler(), std::runtime_error);
+  CHECK(cluster.Committed(1, 0) == (polls - 1) * 500);
+}
+
+TEST_CASE("Without commit_last_poll, only another Poll or a Commit confirms a Poll's records", "[positions]") {
+  GroupCluster cluster(1, 1);
+  cluster.Fill(0, 30);
+  std::unique_ptr<Consumer> consumer = cluster.Subscribe(1, {.max_poll_records = 20, .commit_last_poll = false});
+  cluster.PollRecords(*consumer);
+  cluster.PollRecords(*consumer);
+  int64_t expected = 20;
+  SECTION("the destructor omits them") {}
+  SECTION("Unsubscribe omits them") { REQUIRE(consumer->Unsubscribe().ok()); }
+  SECTION("an empty Poll confirms them") {
+    CHECK(consumer->Poll(absl::ZeroDuration()).value().empty());
+    expected = 30;
+  }
+  SECTION("a Commit isn't undone") {
+    expected = 25;
+    REQUIRE(cluster.Commit(*consumer, 0, expected).ok());
+  }
+  consumer.reset();
+  CHECK(cluster.Committed(1, 0) == expected);
+}
+
 }  // namespace
 }  // namespace quorate::node
