@@ -135,6 +135,8 @@ struct BatchSender::Partition {
   uint64_t turn = 0;
   ProducerStamp stamp;         // the producer id, epoch and sequence number for the next batch
   size_t batch_bytes_max = 0;  // halved when the leader refuses a batch as too large
+  // Why the last attempt has failed; empty after a success. It also explains the batches that expire while they wait.
+  std::string last_cause;
 };
 
 namespace {
@@ -245,8 +247,7 @@ void BatchSender::Send(const Turn& turn) {
   const std::optional<NodeView> view = node_->View();
   if (!view.has_value()) return;
   if (view->now >= batch->deadline()) {
-    return Complete(turn, MakeError(Reason::kDeadlineExceeded, batch->outcome(),
-                                    absl::StrCat("delivery_timeout passed after ", batch->attempts, " attempts")));
+    return Expire(turn, batch->outcome(), absl::StrCat("delivery_timeout passed after ", batch->attempts, " attempts"));
   }
   const std::optional<TopicInfo> topic = view->image->FindTopic(turn.partition->topic);
   const std::optional<PartitionInfo> info =
@@ -255,7 +256,8 @@ void BatchSender::Send(const Turn& turn) {
     const std::string text = absl::StrCat("the topic ", turn.partition->topic, " was deleted");
     return Complete(turn, RecordError(wire::kUnknownTopicOrPartition, batch->outcome(), text));
   }
-  if (!view->serves_records || info->leader == kNoNode) return RetryLater(turn);
+  if (!view->serves_records) return RetryLater(turn, "this broker hasn't started yet");
+  if (info->leader == kNoNode) return RetryLater(turn, "the partition has no leader");
   if (!options_.idempotence || HasProducerId(turn)) Produce(turn, batch, topic->id, info->leader, view->now);
 }
 
@@ -263,10 +265,25 @@ void BatchSender::SendOnWorker(const Turn& turn) {
   if (turn.partition != nullptr) node_->Post([self = shared_from_this(), turn] { self->Send(turn); });
 }
 
-void BatchSender::RetryLater(const Turn& turn) {
+void BatchSender::RetryLater(const Turn& turn, absl::string_view cause) {
+  const Instant now = node_->Now().value_or(Instant());
   const MutexLock lock(mutex_);
   if (!IsCurrentLocked(turn)) return;
-  node_->PostAfter(turn.partition->in_flight->backoff.Next(), [self = shared_from_this(), turn] { self->Send(turn); });
+  Partition& partition = *turn.partition;
+  // An attempt that the deadline has cut short says less than the one before it.
+  const bool is_cut_short = now + absl::Milliseconds(1) >= partition.in_flight->deadline();
+  if (!is_cut_short || partition.last_cause.empty()) partition.last_cause = std::string(cause);
+  node_->PostAfter(partition.in_flight->backoff.Next(), [self = shared_from_this(), turn] { self->Send(turn); });
+}
+
+void BatchSender::Expire(const Turn& turn, Outcome outcome, absl::string_view text) {
+  const Partition& partition = *turn.partition;
+  std::string message = absl::StrCat(partition.topic, "-", partition.index, ": ", text);
+  {
+    const MutexLock lock(mutex_);
+    if (!partition.last_cause.empty()) absl::StrAppend(&message, "; the last cause: ", partition.last_cause);
+  }
+  Complete(turn, MakeError(Reason::kDeadlineExceeded, outcome, message));
 }
 
 void BatchSender::Produce(const Turn& turn, const BatchPtr& batch, const TopicId& topic, NodeId leader, Instant now) {
@@ -304,12 +321,14 @@ bool BatchSender::HasProducerId(const Turn& turn) {
     if (std::exchange(requests_id_, true)) return false;
   }
   node_->InitProducerId({}, [self = shared_from_this()](const absl::StatusOr<wire::InitProducerIdResponse>& response) {
-    self->OnProducerId(response.ok() && response->error_code == wire::kNone ? response->producer_id : -1);
+    self->OnProducerId(response);
   });
   return false;
 }
 
-void BatchSender::OnProducerId(int64_t id) {
+void BatchSender::OnProducerId(const absl::StatusOr<wire::InitProducerIdResponse>& response) {
+  const absl::Status status = response.ok() ? KafkaStatus(response->error_code, std::nullopt) : response.status();
+  const int64_t id = status.ok() ? response->producer_id : -1;
   std::vector<Turn> waiting;
   {
     const MutexLock lock(mutex_);
@@ -317,7 +336,9 @@ void BatchSender::OnProducerId(int64_t id) {
     if (id >= 0) producer_id_ = id;
     waiting.swap(waiting_for_id_);
   }
-  for (const Turn& turn : waiting) id >= 0 ? SendOnWorker(turn) : RetryLater(turn);
+  for (const Turn& turn : waiting) {
+    id >= 0 ? SendOnWorker(turn) : RetryLater(turn, absl::StrCat("the producer has no id yet: ", status.message()));
+  }
 }
 
 void BatchSender::SetTransactionalProducer(int64_t id, int16_t epoch) {
@@ -345,7 +366,8 @@ void BatchSender::OnResponse(const Turn& turn, const absl::StatusOr<wire::Produc
   if (batch == nullptr) return;
   if (!response.ok()) {
     batch->may_be_stored |= OutcomeOf(response.status()) == Outcome::kUnknown;
-    return options_.idempotence || !batch->may_be_stored ? RetryLater(turn) : Complete(turn, response.status());
+    const bool may_repeat = options_.idempotence || !batch->may_be_stored;
+    return may_repeat ? RetryLater(turn, response.status().message()) : Complete(turn, response.status());
   }
   if (response->responses.size() != 1 || response->responses[0].partition_responses.size() != 1) {
     return Complete(
@@ -361,19 +383,21 @@ void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
   // An error response with an offset means that the leader appended the batch before the error occurred. The batch may
   // then survive, even if the leader changes.
   batch->may_be_stored |= result.base_offset >= 0;
+  const absl::Status cause = KafkaStatus(result.error_code, result.error_message);
   if (IsProducerStateMismatch(result.error_code) && options_.idempotence && options_.transactional_id.empty()) {
     batch->may_be_stored = false;
     {
       const MutexLock lock(mutex_);
       BumpEpochLocked(turn.partition.get());
     }
-    return RetryLater(turn);
+    return RetryLater(turn, cause.message());
   }
   if ((IsTooLarge(result.error_code) || !result.record_errors.empty()) && batch->count() > 1 && !batch->may_be_stored) {
     return Split(turn, IsTooLarge(result.error_code));
   }
   const bool may_repeat = options_.idempotence || !batch->may_be_stored;
-  if (RetryConditionOfKafkaError(result.error_code) != RetryCondition::kNone && may_repeat) return RetryLater(turn);
+  if (RetryConditionOfKafkaError(result.error_code) != RetryCondition::kNone && may_repeat)
+    return RetryLater(turn, cause.message());
   std::string message = absl::StrCat(turn.partition->topic, "-", turn.partition->index, " refused the records");
   if (result.error_message.has_value()) absl::StrAppend(&message, ": ", *result.error_message);
   Complete(turn, RecordError(result.error_code, batch->outcome(), message));
@@ -415,6 +439,7 @@ void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& resul
       const Offset offset = *result < Offset(0) ? kNoOffset : *result + static_cast<int64_t>(i);
       return {std::move(done[i]), RecordPosition{partition.index, offset}, &budget_, batch->charge(i)};
     });
+    if (result.ok()) partition.last_cause.clear();
     if (result.ok() && partition.stamp.id >= 0) {
       // Sequences wrap around to 0.
       partition.stamp.sequence = static_cast<int32_t>((int64_t{partition.stamp.sequence} + batch->count()) & INT32_MAX);
@@ -460,8 +485,7 @@ void BatchSender::ExpireLateBatches(Instant watched) {
     if (!earliest.is_infinite()) WatchLocked(earliest);
   }
   for (const Turn& turn : late) {
-    Complete(turn, MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
-                             "the partition's leader didn't respond within delivery_timeout"));
+    Expire(turn, Outcome::kUnknown, "the partition's leader didn't respond within delivery_timeout");
   }
 }
 

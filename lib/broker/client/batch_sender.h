@@ -115,12 +115,15 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   // Returns the turn's batch, or null if that batch has completed or the sender is closed.
   BatchPtr BatchOf(const Turn& turn);
   void SendOnWorker(const Turn& turn);
-  void RetryLater(const Turn& turn);
+  // `cause` says why the attempt has failed, or why none is possible.
+  void RetryLater(const Turn& turn, absl::string_view cause);
+  // Fails the batch, whose delivery_timeout has passed, and adds the partition's last cause to `text`.
+  void Expire(const Turn& turn, Outcome outcome, absl::string_view text);
   void Produce(const Turn& turn, const BatchPtr& batch, const TopicId& topic, NodeId leader, Instant now);
   // Returns false if the producer has no producer id yet. In that case, this method requests an id, and the turn's
   // batch is sent once the id has arrived.
   bool HasProducerId(const Turn& turn);
-  void OnProducerId(int64_t id);
+  void OnProducerId(const absl::StatusOr<wire::InitProducerIdResponse>& response);
   void BumpEpochLocked(Partition* partition) QUORATE_REQUIRES(mutex_);
   void OnResponse(const Turn& turn, const absl::StatusOr<wire::ProduceResponse>& response);
   void OnError(const Turn& turn, OutgoingBatch* batch, const wire::ProduceResponse::PartitionProduceResponse& result);

@@ -152,6 +152,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
     std::deque<HeldRecord> records;
     // The time at which the records stop waiting for their topic or partition; nullopt before the first check.
     std::optional<Instant> unknown_until;
+    std::string last_cause;  // why the last attempt to create the topic has failed
   };
   struct Topic {
     std::optional<TopicInfo> info;
@@ -371,9 +372,11 @@ absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& to
   const bool knows_cluster = info.has_value() || (view.serves_records && broker != nullptr && !broker->fenced);
   const bool is_late = view.now >= queue->records.front().deadline;
   if (is_late && !info.has_value()) {
+    const absl::string_view because = queue->last_cause.empty() ? "" : "; the last cause: ";
     return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
-                     knows_cluster ? absl::StrCat("the topic ", topic, " couldn't be created in time")
-                                   : std::string("the node didn't join its cluster in time"));
+                     knows_cluster
+                         ? absl::StrCat("the topic ", topic, " couldn't be created in time", because, queue->last_cause)
+                         : std::string("the node didn't join its cluster in time"));
   }
   if (!knows_cluster) return absl::OkStatus();
   if (!queue->unknown_until.has_value()) {
@@ -406,6 +409,7 @@ void ProducerCore::OnTopicCreated(const std::string& topic, const absl::Status& 
     if (status.ok() || KafkaErrorOf(status) == wire::kTopicAlreadyExists) {
       queue.unknown_until = *now + kUnknownTopicWait;
     } else if (IsRetriable(status)) {
+      queue.last_cause = std::string(status.message());
       queue.unknown_until.reset();  // makes CheckHeld retry the creation
     } else {
       FailHeldLocked(&queue, status);

@@ -41,6 +41,9 @@ absl::string_view Explanation(wire::ErrorCode error) {
       return "the offset is outside the partition's log";
     case wire::kLeaderNotAvailable:
       return "the partition has no leader";
+    case wire::kNotEnoughReplicas:
+    case wire::kNotEnoughReplicasAfterAppend:
+      return "the partition has fewer in-sync replicas than min.insync.replicas";
     case wire::kRequestTimedOut:
       return "the request timed out at the server";
     case wire::kKafkaStorageError:

@@ -184,9 +184,44 @@ TEST_CASE("Without a leader, records fail at their deadline with the last known 
   const absl::Status ended = cluster.Send(*producer, {.topic = "orders", .partition = lost}).status();
   INFO(ended);
   CHECK(ReasonOf(ended) == Reason::kDeadlineExceeded);
+  CHECK_THAT(std::string(ended.message()), matchers::Contains("the last cause: the partition has no leader"));
   const absl::Duration took = cluster.clock().Now() - before;
   CHECK(took >= absl::Seconds(20));
   CHECK(took < absl::Seconds(21));
+}
+
+TEST_CASE("Records whose time has passed name the last cause, also if they were never sent", "[cause]") {
+  RecordsCluster cluster(3);
+  cluster.Configure([](NodeOptions& options) { options.properties["min.insync.replicas"] = "3"; });
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 1, 3).ok());
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1, {.delivery_timeout = absl::Seconds(20)});
+  REQUIRE(cluster.Send(*producer, {.topic = "orders"}).ok());
+  cluster.Crash(3);
+  REQUIRE(cluster.Await([&] { return cluster.Partition(1, "orders", 0)->isr.size() == 2; }));
+  cluster.executor().RunFor(absl::Seconds(1));  // the leader may be another node, and learn of it later
+  Stored first;
+  producer->Send({.topic = "orders"}, [&](absl::StatusOr<RecordPosition> result) { first = std::move(result); });
+  const absl::Status second = cluster.Send(*producer, {.topic = "orders"}).status();
+  for (const absl::Status& ended : {first.value().status(), second}) {
+    CHECK(ReasonOf(ended) == Reason::kDeadlineExceeded);
+    CHECK_THAT(std::string(ended.message()), matchers::Contains("NOT_ENOUGH_REPLICAS"));
+  }
+}
+
+TEST_CASE("A record that a full disk refuses says so", "[cause]") {
+  RecordsCluster cluster;
+  cluster.At(1).options.broker.reserve_bytes = 32u << 20;
+  cluster.StartAll();
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1, {.delivery_timeout = absl::Seconds(5)});
+  REQUIRE(cluster.Send(*producer, {.topic = "orders"}).ok());
+  cluster.At(1).files.SetQuotaBytes(30u << 20);
+  absl::Status ended;
+  for (int i = 0; i < 100 && ended.ok(); ++i) {
+    cluster.executor().RunFor(absl::Seconds(1));
+    ended = cluster.Send(*producer, {.topic = "orders", .value = std::string(500'000, 'x')}).status();
+  }
+  CHECK_THAT(std::string(ended.message()), matchers::Contains("full"));
 }
 
 }  // namespace
