@@ -5,7 +5,11 @@
 #include <utility>
 
 #include "absl/strings/cord.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "base/final_error.h"
 #include "base/little_endian.h"
 #include "base/retry.h"
@@ -111,6 +115,57 @@ std::optional<StatusDetail> DecodeDetail(absl::string_view bytes) {
   return detail;
 }
 
+// Abseil prints a status with its payloads, so the payload is text, as in "refused not_applied kafka_error=36".
+std::string DetailAsText(const StatusDetail& detail) {
+  std::string text = absl::StrCat(ToString(detail.reason), " ", ToString(detail.outcome));
+  if (detail.kafka_error != 0) absl::StrAppend(&text, " kafka_error=", detail.kafka_error);
+  if (const int64_t retry_ms = absl::ToInt64Milliseconds(detail.retry_after); retry_ms > 0) {
+    absl::StrAppend(&text, " retry_after_ms=", std::min<int64_t>(retry_ms, UINT32_MAX));
+  }
+  if (!detail.leader.has_value()) return text;
+  const auto word = [](absl::string_view name) {
+    return absl::StrReplaceAll(absl::CEscape(name.substr(0, limits::kHostNameBytesMax)), {{" ", "\\040"}});
+  };
+  const LeaderHint& leader = *detail.leader;
+  absl::StrAppend(&text, " leader=", leader.id.value(), " epoch=", leader.epoch.value(),
+                  " listener=", word(leader.endpoint.listener), " host=", word(leader.endpoint.host),
+                  " port=", leader.endpoint.port);
+  return text;
+}
+
+bool ReadDetailField(absl::string_view field, StatusDetail* detail) {
+  const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(field, absl::MaxSplits('=', 1));
+  const auto& [key, value] = parts;
+  LeaderHint* const leader = detail->leader.has_value() ? &*detail->leader : nullptr;
+  if (key == "listener") return leader != nullptr && absl::CUnescape(value, &leader->endpoint.listener);
+  if (key == "host") return leader != nullptr && absl::CUnescape(value, &leader->endpoint.host);
+  int64_t number = 0;
+  if (!absl::SimpleAtoi(value, &number)) return false;
+  if (key == "kafka_error") detail->kafka_error = static_cast<int16_t>(number);
+  if (key == "retry_after_ms") detail->retry_after = absl::Milliseconds(number);
+  if (key == "leader") detail->leader.emplace().id = NodeId(static_cast<int32_t>(number));
+  if (key == "epoch" && leader != nullptr) leader->epoch = Epoch(static_cast<int32_t>(number));
+  if (key == "port" && leader != nullptr) leader->endpoint.port = static_cast<uint16_t>(number);
+  return true;
+}
+
+std::optional<StatusDetail> DetailFromText(absl::string_view text) {
+  const auto take_word = [&text] {
+    const absl::string_view word = text.substr(0, text.find(' '));
+    text.remove_prefix(std::min(word.size() + 1, text.size()));
+    return word;
+  };
+  const auto row = std::ranges::find(kReasons, take_word(), &ReasonRow::name);
+  if (row == kReasons.end()) return std::nullopt;
+  StatusDetail detail;
+  detail.reason = static_cast<Reason>(row - kReasons.begin());
+  detail.outcome = take_word() == ToString(Outcome::kNotApplied) ? Outcome::kNotApplied : Outcome::kUnknown;
+  while (!text.empty()) {
+    if (!ReadDetailField(take_word(), &detail)) return std::nullopt;
+  }
+  return detail;
+}
+
 absl::StatusCode CodeOfKafkaError(int16_t error) {
   switch (error) {
     case 3:    // UNKNOWN_TOPIC_OR_PARTITION
@@ -138,7 +193,7 @@ absl::Status MakeError(const StatusDetail& detail, absl::string_view message) {
   const absl::StatusCode code =
       detail.reason == Reason::kRefused ? CodeOfKafkaError(detail.kafka_error) : RowOf(detail.reason).code;
   absl::Status status(code, message);
-  SetStatusPayload(kDetailUrl, EncodeDetail(detail), &status);
+  SetStatusPayload(kDetailUrl, DetailAsText(detail), &status);
   return status;
 }
 
@@ -160,7 +215,9 @@ absl::Status MakeKafkaError(int16_t kafka_error, absl::string_view message) {
 std::optional<StatusDetail> DetailOf(const absl::Status& status) {
   const absl::optional<absl::Cord> payload = status.GetPayload(kDetailUrl);
   if (!payload.has_value()) return std::nullopt;
-  return DecodeDetail(std::string(*payload));
+  const std::string bytes(*payload);
+  // An application may pass on the payload of a process of release 1.0, which has the wire's form.
+  return !bytes.empty() && bytes.front() == kDetailVersion ? DecodeDetail(bytes) : DetailFromText(bytes);
 }
 
 Outcome OutcomeOf(const absl::Status& status) {
@@ -231,7 +288,7 @@ absl::Status DecodeStatus(absl::string_view bytes) {
     return MakeError(Reason::kCorruption, Outcome::kUnknown, "the other side sent an error that can't be read");
   }
   absl::Status status(static_cast<absl::StatusCode>(code), message);
-  if (detail.has_value() && !status.ok()) SetStatusPayload(kDetailUrl, EncodeDetail(*detail), &status);
+  if (detail.has_value() && !status.ok()) SetStatusPayload(kDetailUrl, DetailAsText(*detail), &status);
   return status;
 }
 

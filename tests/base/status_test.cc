@@ -22,6 +22,18 @@ TEST_CASE("a status carries its reason, outcome and leader", "[base][status]") {
   CHECK(IsRetriable(status));
 }
 
+TEST_CASE("a printed status shows its detail as text", "[base][status]") {
+  CHECK_THAT(MakeKafkaError(36, "it exists").ToString(), matchers::Contains("'refused not_applied kafka_error=36'"));
+  CHECK_THAT(NotLeader().ToString(), matchers::Contains("not_leader not_applied leader=2 epoch=9"));
+  StatusDetail detail;
+  detail.reason = Reason::kOverloaded;
+  detail.outcome = Outcome::kUnknown;
+  detail.kafka_error = -1;
+  detail.retry_after = absl::Milliseconds(250);
+  detail.leader = LeaderHint{kNoNode, Epoch(0), {"", std::string("a b=\\\0 1\xff", 9), 65535}};
+  CHECK(DetailOf(MakeError(detail, "")) == detail);
+}
+
 TEST_CASE("nothing is promised about a status that isn't ours", "[base][status]") {
   CHECK(OutcomeOf(absl::InternalError("?")) == Outcome::kUnknown);
   CHECK_FALSE(DetailOf(absl::InternalError("?")).has_value());
