@@ -59,6 +59,12 @@ enum class Acks : int16_t {
 // The compression codec of a batch. The numbers are Kafka's.
 enum class RecordCompression : int8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd = 4 };
 
+// How a record's key selects its partition. All producers of a topic must agree, or a key's records lose their order.
+enum class Partitioner : uint8_t {
+  kMurmur2,  // PartitionOfKey, as in Kafka's Java client. librdkafka agrees if it has partitioner=murmur2_random
+  kCrc32,    // librdkafka's default, consistent_random. An empty key counts as no key
+};
+
 // The names in comments are those of Kafka's producer.
 struct ProducerOptions {
   Acks acks = Acks::kAll;  // acks
@@ -72,6 +78,7 @@ struct ProducerOptions {
   // transactional.id. If set, records are sent only in transactions, which need Acks::kAll and idempotence.
   std::string transactional_id = {};
   absl::Duration transaction_timeout = absl::Minutes(1);  // transaction.timeout.ms, counted from the first record
+  Partitioner partitioner = Partitioner::kMurmur2;
 };
 
 // A group's offsets, committed together with a transaction's records.
@@ -87,8 +94,8 @@ struct TransactionOffsets {
 
 struct ProducerRecord {
   absl::string_view topic = {};
-  // If this field is unset, the producer chooses the partition from the record's key, as Kafka's clients do. Records
-  // without a key are spread over the partitions.
+  // If this field is unset, the producer chooses the partition from the record's key (ProducerOptions::partitioner).
+  // Records without a key are spread over the partitions.
   std::optional<int32_t> partition = {};
   std::optional<absl::string_view> key = {};
   std::optional<absl::string_view> value = {};  // unset for a tombstone in a compacted topic

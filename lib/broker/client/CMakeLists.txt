@@ -2,7 +2,8 @@
 quorate_room(client_records
   SOURCES batch_sender.cc consumer.cc partition_fetch.cc pending_calls.cc prefetcher.cc producer.cc
   COLD_SOURCES transaction_manager.cc consumer_offsets.cc group_member.cc
-  DEPENDS quorate::client_core quorate::wire)
+  DEPENDS quorate::client_core quorate::wire
+  PRIVATE_DEPENDS PkgConfig::LIBZ)
 
 # client: adds gRPC and OAuth to the admin client.
 quorate_room(client

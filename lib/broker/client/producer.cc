@@ -4,6 +4,8 @@
 //   Send → held (the partition isn't known yet) → waiting (in a batch) → in flight → its callback
 #include "quorate/producer.h"
 
+#include <zlib.h>
+
 #include <algorithm>
 #include <deque>
 #include <future>
@@ -48,6 +50,11 @@ constexpr size_t kAbandonedFlushesMax = 16;
 constexpr int32_t kWholeTopic = -1;
 
 // ---- Partitioning --------------------------------------------------------------------------------------
+
+int32_t PartitionByCrc32(absl::string_view key, int32_t partitions) {
+  const uLong crc = crc32_z(0, reinterpret_cast<const Bytef*>(key.data()), key.size());
+  return static_cast<int32_t>(crc % static_cast<uLong>(partitions));
+}
 
 // Chooses the partition for records without a key. It keeps choosing the same partition for a while, so that the
 // records share a batch. It then switches to a random partition (KIP-794).
@@ -292,8 +299,10 @@ int32_t ProducerCore::ChooseLocked(const MetadataImage& image, const TopicInfo& 
                                    std::optional<int32_t> partition, std::optional<absl::string_view> key,
                                    size_t bytes) {
   if (partition.has_value()) return *partition;
-  return key.has_value() ? PartitionOfKey(*key, info.partition_count)
-                         : state->sticky.Next(image, info, bytes, &random_);
+  if (key.has_value() && options_.partitioner == Partitioner::kMurmur2)
+    return PartitionOfKey(*key, info.partition_count);
+  if (key.has_value() && !key->empty()) return PartitionByCrc32(*key, info.partition_count);
+  return state->sticky.Next(image, info, bytes, &random_);
 }
 
 const BatchSender::PartitionPtr& ProducerCore::PartitionLocked(absl::string_view topic, Topic* state,
@@ -529,6 +538,9 @@ absl::Status CheckOptions(const ProducerOptions& options) {
   }
   if (options.compression < RecordCompression::kNone || options.compression > RecordCompression::kZstd) {
     absl::StrAppend(&problems, "\ncompression: must be kNone, kGzip, kSnappy, kLz4 or kZstd");
+  }
+  if (options.partitioner != Partitioner::kMurmur2 && options.partitioner != Partitioner::kCrc32) {
+    absl::StrAppend(&problems, "\npartitioner: must be kMurmur2 or kCrc32");
   }
   if (options.delivery_timeout <= absl::ZeroDuration() || options.delivery_timeout > absl::Hours(24)) {
     absl::StrAppend(&problems, "\ndelivery_timeout: must be positive and at most 24 h");

@@ -1,4 +1,5 @@
 // Tests the in-process Producer: how records reach their partitions, and which results the callbacks get.
+#include <set>
 #include <stdexcept>
 
 #include "absl/strings/match.h"
@@ -9,7 +10,7 @@
 namespace quorate::node {
 namespace {
 
-TEST_CASE("Keys map to the same partitions as in Kafka's clients") {
+TEST_CASE("Keys map to the same partitions as in Kafka's Java client") {
   RecordsCluster cluster;
   cluster.StartAll();
   constexpr int32_t kPartitions = 97;
@@ -26,6 +27,25 @@ TEST_CASE("Keys map to the same partitions as in Kafka's clients") {
   for (const auto& [key, hash] : hashes) {
     CHECK(cluster.Send(*producer, {.topic = "orders", .key = key})->partition == (hash & 0x7fffffff) % kPartitions);
   }
+}
+
+TEST_CASE("With Partitioner::kCrc32, keys map to the same partitions as in librdkafka", "[partitioner]") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 97, 1).ok());
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1, {.partitioner = Partitioner::kCrc32});
+  // The results of rd_kafka_msg_partitioner_consistent_random in librdkafka 2.0.2.
+  const std::vector<std::pair<const char*, int32_t>> placed = {
+      {"21", 80}, {"foobar", 41}, {"abc", 62}, {"customer-4711", 96}, {"a-little-bit-longer-string", 28}};
+  for (const auto& [key, partition] : placed) {
+    CHECK(cluster.Send(*producer, {.topic = "orders", .key = key})->partition == partition);
+  }
+  const std::string large(20'000, 'x');
+  std::set<int32_t> of_empty_key;
+  for (int i = 0; i < 5; ++i) {
+    of_empty_key.insert(cluster.Send(*producer, {.topic = "orders", .key = "", .value = large})->partition);
+  }
+  CHECK(of_empty_key.size() > 1);
 }
 
 TEST_CASE("A record is stored unchanged, compressed or not, and a missing topic is created") {
