@@ -43,7 +43,10 @@ class KafkaPlane final : public RecordPlane {
 
   void AwaitRegistration() override { replicas_->AwaitRegistration(); }
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;
-  void OnRegistered(BrokerEpoch epoch) override { doubts_->OnRegistered(epoch); }
+  void OnRegistered(BrokerEpoch epoch) override {
+    doubts_->OnRegistered(epoch);
+    clients_->OnRegistered(epoch);
+  }
   bool OnCaughtUp(const MetadataImage& image) override;
   void SetLeadingEpoch(BrokerEpoch epoch) override { replicas_->SetBrokerEpoch(epoch); }
   void OnControllerChanged() override { replicas_->OnControllerChanged(); }

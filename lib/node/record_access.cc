@@ -15,6 +15,7 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "wire/coordinator_key.h"
+#include "wire/host_broker.h"
 
 namespace quorate::node {
 namespace {
@@ -24,7 +25,7 @@ constexpr int16_t kLocalProduceVersion = 12;  // the last version with topic nam
 constexpr int16_t kLocalFetchVersion = 13;    // uses topic ids, so a re-created topic is noticed
 constexpr int16_t kLocalListOffsetsVersion = 9;
 constexpr int16_t kLocalInitProducerIdVersion = 4;
-constexpr char kLocalClientId[] = "in-process";  // also the prefix of group member ids
+constexpr char kLocalClientId[] = "in-process";
 
 // Wraps a client's callback, so that it can receive the response of this node's own broker.
 template <typename Response>
@@ -303,8 +304,12 @@ void RecordAccess::ToCoordinator(std::shared_ptr<const wire::OffsetFetchRequest>
 
 void RecordAccess::ToCoordinator(std::shared_ptr<const wire::JoinGroupRequest> request, absl::Duration timeout,
                                  Done<wire::JoinGroupResponse> done) {
-  RouteToCoordinator(request->group_id, *request, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
-    channel->JoinGroup(coordinator, request, timeout, FromOtherBroker(&done));
+  const wire::HostBroker host{parts_.self, BrokerEpoch(broker_epoch_.load())};
+  if (host.epoch == kNoBrokerEpoch) return std::move(done)(NoCoordinator("this broker hasn't registered yet"));
+  const auto join = std::make_shared<wire::JoinGroupRequest>(*request);
+  join->reason = host.ToString();
+  RouteToCoordinator(join->group_id, *join, &done, [&](broker::ConsumerChannel* channel, NodeId coordinator) {
+    channel->JoinGroup(coordinator, join, timeout, FromOtherBroker(&done));
   });
 }
 

@@ -8,6 +8,7 @@
 #ifndef QUORATE_NODE_RECORD_ACCESS_H_
 #define QUORATE_NODE_RECORD_ACCESS_H_
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -52,6 +53,8 @@ class RecordAccess final : public client::LocalNode {
 
   // Call Open after the node has opened its partitions.
   void Open(broker::Replicas* replicas, broker::ReplicaChannel* channel, broker::ConsumerChannel* consumers);
+  // The consumers name this epoch when they join a group.
+  void OnRegistered(BrokerEpoch epoch) { broker_epoch_ = epoch.value(); }
   // Closes all clients; their last callbacks still run on the application's thread. Returns once no thread is using the
   // objects in Parts. A second call to Close does nothing.
   void Close(const absl::Status& cause);
@@ -125,6 +128,7 @@ class RecordAccess final : public client::LocalNode {
                                    return {{view->now, view->image}};
                                  },
                                  [this](absl::Duration delay, Task task) { PostAfter(delay, std::move(task)); }};
+  std::atomic<int64_t> broker_epoch_{kNoBrokerEpoch.value()};
   Mutex mutex_;
   CondVar unused_;  // signalled when users_ reaches 0
   Running running_ QUORATE_GUARDED_BY(mutex_);

@@ -212,7 +212,8 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   void Load();
   // Reports that this broker no longer leads the partition. Pending and later requests fail with `error`.
   void Resign(wire::ErrorCode error);
-  // Call this after topics were created or deleted, or got more partitions, and after groups' settings changed.
+  // Call this after topics were created or deleted, or got more partitions, and after groups' settings changed. A group
+  // coordinator also needs it after a broker's registration has changed.
   void OnTopicsChanged();
   // `verification` is set for an offset commit that is part of a transaction. It shows that the transaction coordinator
   // has confirmed the transaction. For a marker, it holds the marker's position (marker_writer.h).

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "broker/coordinator/coordinator_shard.h"
@@ -113,7 +114,8 @@ void CoordinatorShards<Kind>::OnMetadata(const MetadataDelta& delta) {
         CollectChange(changed->partition, info.has_value() ? &*info : nullptr, &changes);
       }
     }
-    if (TopicsChanged(delta) || delta.group_configs_changed) all = shards_;
+    const bool may_orphan_members = std::is_same_v<Kind, OfGroups> && !delta.brokers.empty();
+    if (TopicsChanged(delta) || delta.group_configs_changed || may_orphan_members) all = shards_;
   }
   for (const auto& [partition, shard] : without_topic) shard->Resign(wire::kCoordinatorNotAvailable);
   for (const Change& one : changes) {

@@ -22,6 +22,7 @@
 #include "broker/groups/consumer/consumer_group.h"
 #include "broker/groups/consumer/consumer_heartbeat.h"
 #include "broker/groups/group.h"
+#include "broker/groups/hosted_members.h"
 #include "broker/groups/records.h"
 #include "broker/groups/share/share_group.h"
 #include "wire/errors.h"
@@ -332,6 +333,7 @@ void GroupTable::Start(Now now, MetadataImagePtr image, Effects* out) {
   Event event = Begin(now, out);
   for (auto entry = entries_.begin(); entry != entries_.end();) {
     entry->second.group->Start(&event);
+    entry->second.group->WakeForOrphans(event);
     entry = Reschedule(now, entry);
   }
   next_sweep_ = now.time;
@@ -365,12 +367,21 @@ void GroupTable::Handle(Now now, const Caller& caller, uint64_t token, Request r
     std::optional<Response> response = ResponseForUnknown(id, caller.version, request);
     if (response.has_value()) return event.Respond(token, *std::move(response), true);
   }
+  // A broker registers as fenced. A member that joined before this image shows it in service would be dropped at once.
+  const std::optional<wire::HostBroker> host = HostNamedIn(request);
+  if (host.has_value() && !IsInService(*image_, *host)) {
+    return event.Respond(token, Refuse(request, caller.version, wire::kCoordinatorNotAvailable));
+  }
   std::optional<Response> refusal =
       CheckLimits(&event, caller, request, known == entries_.end() ? nullptr : &known->second);
   if (refusal.has_value()) return event.Respond(token, *std::move(refusal));
   const auto entry = Enter(id);
   if (group == nullptr && IsShareRequest(request)) entry->second.group = MakeGroup(GroupKind::kShare, id);
-  Route(&event, caller, token, request, &entry->second);
+  if (host.has_value()) {
+    Route(&event, HostedCaller(caller, *host), token, request, &entry->second);
+  } else {
+    Route(&event, caller, token, request, &entry->second);
+  }
   Reschedule(now, entry);
 }
 
@@ -513,9 +524,15 @@ void GroupTable::OnTime(Now now, Effects* out) {
   if (now.time >= next_sweep_ && !event.IsNearlyFull()) Sweep(&event);
 }
 
-void GroupTable::OnMetadata(Now now, MetadataImagePtr image, Effects* /*out*/) {
-  image_ = std::move(image);
+void GroupTable::OnMetadata(Now now, MetadataImagePtr image, Effects* out) {
+  const MetadataImagePtr before = std::exchange(image_, std::move(image));
   if (!started_) return;
+  if (MayHaveNewOrphans(*before, *image_)) {
+    const Event event = Begin(now, out);
+    for (auto entry = entries_.begin(); entry != entries_.end(); entry = Reschedule(now, entry)) {
+      entry->second.group->WakeForOrphans(event);
+    }
+  }
   bool some_gone = false;
   for (auto topic = topics_.begin(); topic != topics_.end();) {
     const std::optional<TopicInfo> known = image_->FindTopic(topic->first);

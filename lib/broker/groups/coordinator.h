@@ -138,9 +138,9 @@ class Coordinator {
   virtual void Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) = 0;
   virtual void OnTime(Now now, Effects* out) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
-  // Call OnMetadata when topics were created, deleted or given more partitions, and when a group's settings have
-  // changed. Later calls to OnTime then drop the offsets of deleted topics. A KIP-848 group notices the change at a
-  // later heartbeat.
+  // Call OnMetadata when topics were created, deleted or given more partitions, and when a group's settings or a
+  // broker's registration have changed. Later calls to OnTime then drop the offsets of deleted topics, and the members
+  // whose broker is gone (hosted_members.h). A KIP-848 group notices a change of its topics at a later heartbeat.
   virtual void OnMetadata(Now now, MetadataImagePtr image, Effects* out) = 0;
   // Replaces Options::batch_bytes_max, for the events that follow.
   virtual void SetBatchBytesMax(size_t /*bytes*/) {}

@@ -105,6 +105,11 @@ class Group {
   // GroupKind is refused as in Kafka.
   virtual void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) = 0;
   virtual void OnTime(Event* event) = 0;
+  // Whether OnTime would drop a member, or a reserved member id, because its broker is gone (hosted_members.h).
+  [[nodiscard]] virtual bool HasOrphans(const MetadataImage& /*image*/) const { return false; }
+  void WakeForOrphans(const Event& event) {
+    if (HasOrphans(*event.image)) alarm_.WakeAt(event.now.time);
+  }
   // The time at which to call OnTime. An earlier call is harmless.
   [[nodiscard]] Instant due() const { return alarm_.due(); }
 

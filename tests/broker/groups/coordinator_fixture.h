@@ -32,7 +32,7 @@ class Desk {
     const uint64_t token = ++last_token_;
     const int16_t latest = wire::ApiOf(Asked::kKey).max_version;
     const Caller caller{
-        .version = version < 0 ? latest : static_cast<int16_t>(version), .client_id = "me", .host = "/127.0.0.1"};
+        .version = version < 0 ? latest : static_cast<int16_t>(version), .client_id = client_id, .host = "/127.0.0.1"};
     Effects effects;
     coordinator_->Handle(Time(), caller, token, std::move(request), &effects);
     Take(effects);
@@ -96,6 +96,7 @@ class Desk {
   }
 
   Topics topics;
+  std::string client_id = "me";
   std::vector<Record> log;
   size_t largest_batch = 0;  // the size in bytes of the largest append so far
 

@@ -38,6 +38,7 @@ struct JoinFields {
   std::vector<std::string> protocols = {"range"};
   std::string metadata = Subscription({"t"});
   std::optional<std::string> instance = std::nullopt;
+  std::optional<std::string> reason = std::nullopt;
 };
 
 inline wire::JoinGroupRequest JoinRequest(const JoinFields& fields) {
@@ -48,6 +49,7 @@ inline wire::JoinGroupRequest JoinRequest(const JoinFields& fields) {
   request.member_id = fields.id;
   request.group_instance_id = fields.instance;
   request.protocol_type = fields.type;
+  request.reason = fields.reason;
   for (const std::string& protocol : fields.protocols) request.protocols.push_back({protocol, fields.metadata});
   return request;
 }

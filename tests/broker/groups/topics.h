@@ -30,6 +30,20 @@ class Topics {
   }
   void Delete(const std::string& name) { Replay({metadata::RemoveTopicRecord{image_->FindTopic(name)->id}}); }
 
+  // The broker is fenced at first.
+  BrokerEpoch Register(int32_t id) {
+    const BrokerEpoch epoch(offset_);
+    BrokerInfo broker;
+    broker.id = NodeId(id);
+    broker.epoch = epoch;
+    Replay({metadata::RegisterBrokerRecord{broker}});
+    return epoch;
+  }
+  void SetFenced(int32_t id, bool fenced) {
+    const BrokerEpoch epoch = image_->FindBroker(NodeId(id))->epoch;
+    Replay({metadata::BrokerRegistrationChangeRecord{NodeId(id), epoch, fenced, std::nullopt}});
+  }
+
  private:
   static metadata::Record Partition(TopicId id, int32_t index) {
     return metadata::PartitionRecord{

@@ -143,7 +143,8 @@ bool ClassicJoin::HasCommonProtocol(const wire::JoinGroupRequest& request, const
 
 void ClassicJoin::GiveId(Event* event, const Joining& joining) {
   const std::string id = MakeMemberId(joining.caller.client_id, &event->random);
-  members_.Reserve(id, event->now.time + absl::Milliseconds(joining.request.session_timeout_ms));
+  members_.Reserve(id, event->now.time + absl::Milliseconds(joining.request.session_timeout_ms),
+                   HostOfMember(joining.caller.client_id, joining.caller.host));
   event->Respond(joining.token, RefuseJoin(wire::kMemberIdRequired, id));
 }
 

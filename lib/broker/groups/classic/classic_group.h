@@ -11,7 +11,7 @@
 // * A rebalance begins with the join phase, in which the group waits for each member's JoinGroup. The phase lasts at
 //   most as long as the largest rebalance timeout of any member.
 // * After the join phase, the same timeout starts again. A member is removed if it doesn't send SyncGroup in time.
-// * A member is removed when its session times out.
+// * A member is removed when its session times out, or when the broker that it runs in is gone (hosted_members.h).
 // * A member id that was issued with MEMBER_ID_REQUIRED expires if it isn't used within the session timeout.
 //
 // Rules: K-C1 to K-C37. Calls must come from one thread at a time.
@@ -41,6 +41,7 @@ class ClassicGroup final : public Group {
 
   void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
   void OnTime(Event* event) override;
+  [[nodiscard]] bool HasOrphans(const MetadataImage& image) const override { return !members_.Orphans(image).empty(); }
 
   wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
   [[nodiscard]] wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& /*request*/) const override {

@@ -57,9 +57,9 @@ void ClassicMembers::Load(const GroupValue& group) {
   leader_ = group.leader.value_or("");
 }
 
-void ClassicMembers::Reserve(const std::string& id, Instant until) {
+void ClassicMembers::Reserve(const std::string& id, Instant until, const std::optional<wire::HostBroker>& host) {
   if (pending_.size() >= kPendingMax) Release(std::string(pending_.begin()->first));
-  if (pending_.emplace(id, until).second) bytes_ += ReservationBytes(id);
+  if (pending_.emplace(id, Reservation{until, host}).second) bytes_ += ReservationBytes(id);
   alarm_->WakeAt(until);
 }
 
@@ -148,8 +148,8 @@ void ClassicMembers::DropAbsent(Event* event) {
 bool ClassicMembers::DropLate(Event* event, bool sync_is_over) {
   const Instant now = event->now.time;
   std::erase_if(pending_, [&](const auto& pending) {
-    if (pending.second <= now) bytes_ -= ReservationBytes(pending.first);
-    return pending.second <= now;
+    if (pending.second.until <= now) bytes_ -= ReservationBytes(pending.first);
+    return pending.second.until <= now;
   });
   std::vector<std::string> gone;
   for (const auto& [id, member] : members_) {
@@ -157,6 +157,25 @@ bool ClassicMembers::DropLate(Event* event, bool sync_is_over) {
   }
   for (const std::string& id : gone) Remove(event, id);
   return !gone.empty();
+}
+
+std::vector<std::string> ClassicMembers::Orphans(const MetadataImage& image) const {
+  std::vector<std::string> orphans;
+  for (const auto& [id, reservation] : pending_) {
+    if (IsGone(image, reservation.host)) orphans.push_back(id);
+  }
+  for (const auto& [id, member] : members_) {
+    if (IsGone(image, HostOfMember(member.client_id, member.host))) orphans.push_back(id);
+  }
+  return orphans;
+}
+
+bool ClassicMembers::DropOrphans(Event* event) {
+  const size_t before = members_.size();
+  for (const std::string& id : Orphans(*event->image)) {
+    if (!Release(id)) Remove(event, id);
+  }
+  return members_.size() < before;
 }
 
 void ClassicMembers::KeepAlive(Event* event, ClassicMember* member) {
@@ -167,7 +186,7 @@ void ClassicMembers::KeepAlive(Event* event, ClassicMember* member) {
 }
 
 void ClassicMembers::ScheduleWake() {
-  for (const auto& [id, until] : pending_) alarm_->WakeAt(until);
+  for (const auto& [id, reservation] : pending_) alarm_->WakeAt(reservation.until);
   for (const auto& [id, member] : members_) alarm_->WakeAt(SessionExpiry(member));
 }
 

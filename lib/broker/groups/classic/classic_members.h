@@ -19,6 +19,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "broker/groups/group.h"
+#include "broker/groups/hosted_members.h"
 #include "broker/groups/records.h"
 #include "wire/errors.h"
 
@@ -56,7 +57,7 @@ class ClassicMembers {
   void Load(const GroupValue& group);
   // Reserves an issued member id until the deadline. While an id is reserved, a rebalance waits for that client's
   // JoinGroup, even if all members have already rejoined.
-  void Reserve(const std::string& id, Instant until);
+  void Reserve(const std::string& id, Instant until, const std::optional<wire::HostBroker>& host);
   // Ends the reservation of `id`. Returns false if the id wasn't reserved.
   bool Release(const std::string& id);
   ClassicMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
@@ -69,6 +70,10 @@ class ClassicMembers {
   // Removes the members whose session has expired. `sync_is_over` means that the deadline for SyncGroup has passed, so
   // members that haven't sent SyncGroup are removed too. Returns true if any member was removed.
   bool DropLate(Event* event, bool sync_is_over);
+  // Returns the members and the reserved ids whose broker is gone.
+  [[nodiscard]] std::vector<std::string> Orphans(const MetadataImage& image) const;
+  // Removes them. Returns true if a member was among them.
+  bool DropOrphans(Event* event);
   void KeepAlive(Event* event, ClassicMember* member);
   void ScheduleWake();
 
@@ -111,6 +116,11 @@ class ClassicMembers {
   [[nodiscard]] auto end() const { return members_.end(); }
 
  private:
+  struct Reservation {
+    Instant until;
+    std::optional<wire::HostBroker> host;
+  };
+
   void Recount(ClassicMember* member);
 
   Alarm* alarm_;
@@ -121,7 +131,7 @@ class ClassicMembers {
   std::map<std::string, size_t, std::less<>> supporters_;  // protocol → how many members support it
   size_t metadata_bytes_ = 0;                              // the total size of all members' protocol metadata
   size_t joins_ = 0;                                       // how many members await a JoinGroup response
-  std::map<std::string, Instant> pending_;                 // reserved member ids, and when they expire
+  std::map<std::string, Reservation> pending_;             // by reserved member id
 };
 
 }  // namespace quorate::groups

@@ -25,6 +25,7 @@ void ClassicRebalance::OnChange(Event* event, const char* reason) {
 }
 
 void ClassicRebalance::OnTime(Event* event) {
+  if (members_.DropOrphans(event)) OnChange(event, kOrphanReason);
   const bool sync_is_over = sync_ends_ <= event->now.time;
   if (sync_is_over) sync_ends_ = Instant::Infinite();
   if (members_.DropLate(event, sync_is_over)) {

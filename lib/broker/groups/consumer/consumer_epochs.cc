@@ -7,6 +7,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
+#include "broker/groups/hosted_members.h"
 
 namespace quorate::groups {
 namespace {
@@ -160,6 +161,7 @@ MemberAssignmentValue ConsumerEpochs::StepOf(const ConsumerMember& member, const
 }
 
 void ConsumerEpochs::OnTime(Event* event) {
+  if (members_.DropOrphans(event)) BeginEpoch(event, kOrphanReason);
   if (members_.DropLate(event)) BeginEpoch(event, "a member timed out");
   if (topics_.IsSearching()) {
     topics_.ContinueSearches(event);

@@ -44,6 +44,7 @@ class ConsumerGroup final : public Group {
 
   void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) override;
   void OnTime(Event* event) override;
+  [[nodiscard]] bool HasOrphans(const MetadataImage& image) const override { return !members_.Orphans(image).empty(); }
 
   wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
   [[nodiscard]] bool HasOwnedSinceEpoch(const wire::OffsetCommitRequest& request, const PartitionId& id) const override;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
+#include "broker/groups/hosted_members.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {
@@ -141,6 +142,26 @@ bool ConsumerMembers::DropLate(Event* event) {
   }
   for (const auto& [member_id, member] : members_) alarm_->WakeAt(std::min(member.alive_until, member.done_by));
   return dropped;
+}
+
+std::vector<std::string> ConsumerMembers::Orphans(const MetadataImage& image) const {
+  std::vector<std::string> orphans;
+  for (const auto& [member_id, member] : members_) {
+    if (IsGone(image, HostOfMember(member.info.client_id, member.info.client_host))) orphans.push_back(member_id);
+  }
+  return orphans;
+}
+
+bool ConsumerMembers::DropOrphans(Event* event) {
+  const size_t before = members_.size();
+  for (const std::string& member_id : Orphans(*event->image)) {
+    if (event->IsNearlyFull()) {
+      alarm_->WakeAt(event->now.time);  // a later event removes the rest
+      break;
+    }
+    Remove(event, member_id);
+  }
+  return members_.size() < before;
 }
 
 void ConsumerMembers::KeepAlive(const Event& event, ConsumerMember* member) {

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
@@ -72,6 +73,10 @@ class ConsumerMembers {
   void Remove(Event* event, const std::string& id);
   // Removes members that have missed a deadline. Returns whether a member was removed.
   bool DropLate(Event* event);
+  // Returns the members whose broker is gone (hosted_members.h).
+  [[nodiscard]] std::vector<std::string> Orphans(const MetadataImage& image) const;
+  // Removes them. Returns whether a member was removed.
+  bool DropOrphans(Event* event);
   void KeepAlive(const Event& event, ConsumerMember* member);
   void StartRebalanceTimeout(const Event& event, ConsumerMember* member);
 
