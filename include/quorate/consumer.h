@@ -28,6 +28,10 @@
 //   auto consumer = quorate::Consumer::Create(node.get(), {.group_id = "billing"});
 //   (*consumer)->Subscribe({"orders"}, {});   // then Poll as above
 //
+// When the node's Shutdown or BeginControlledShutdown begins, a member's Poll fails with kShuttingDown. The member then
+// commits all but its last Poll (with auto_commit) and leaves, without a rebalance callback. If its broker dies or is
+// fenced, the group drops the member at once.
+//
 // If an assigned topic is deleted and created again, Poll reads the new topic from its beginning. With
 // OffsetReset::kError, Poll reports OFFSET_OUT_OF_RANGE instead.
 //

@@ -23,7 +23,8 @@
 // All methods are thread-safe, and don't block unless they say so. Each callback runs exactly once, with no lock held.
 // Callbacks run on the node's apply thread, or on their own (NodeOptions::separate_client_callbacks). A callback
 // may call Send. Once the node is shut down, every callback has run, and a later Send fails at once with kShuttingDown.
-// The producer may outlive its node.
+// The producer may outlive its node. The node's Shutdown first waits up to five seconds for the pending records and for
+// a commit in flight, and aborts an open transaction.
 #ifndef QUORATE_PRODUCER_H_
 #define QUORATE_PRODUCER_H_
 

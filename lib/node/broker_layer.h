@@ -54,6 +54,8 @@ class RecordPlane {
   virtual void SetLeadingEpoch(BrokerEpoch epoch) = 0;
   virtual void OnControllerChanged() = 0;
 
+  // See RecordAccess::StopClients.
+  virtual void StopClients(bool finishes_writes, absl::Duration timeout, Task done) = 0;
   // Completes pending requests, before the server closes its connections.
   virtual void StopServing(absl::Duration limit) = 0;
   // Flushes everything to disk, after the connections have closed. If `limit` is 0, the stop isn't graceful.

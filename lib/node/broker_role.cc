@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/awaited.h"
 #include "cluster/health/monitor/member_parts.h"
 #include "cluster/sharded_state/plane.h"
 #include "config/property_defaults.h"
@@ -109,7 +110,23 @@ void BrokerRole::Stop() {
   if (raft_ != nullptr) raft_->Stop();
 }
 
+void BrokerRole::StopClients(absl::Duration timeout) {
+  if (records_ == nullptr || timeout <= absl::ZeroDuration()) return;
+  Awaited<bool> stopped;
+  records_->StopClients(/*finishes_writes=*/true, timeout, [done = stopped.Callback()] { done(true); });
+  stopped.WaitFor(std::min(timeout / 2, absl::Hours(24)));
+}
+
+// The hand-over ends with this broker fenced, and the coordinators then refuse its consumers' commits.
 void BrokerRole::BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
+  if (records_ == nullptr) return HandOver(timeout, std::move(done));
+  const Instant began = dependencies_.clock->Now();
+  records_->StopClients(/*finishes_writes=*/false, timeout, [this, began, timeout, done = std::move(done)]() mutable {
+    HandOver(std::max(timeout - (dependencies_.clock->Now() - began), timeout / 2), std::move(done));
+  });
+}
+
+void BrokerRole::HandOver(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
   if (raft_ == nullptr) return HandOverPartitions(timeout, std::move(done));
   // Raft groups go first. They need no controller, and their new leaders are then recorded in one step.
   const Instant now = dependencies_.clock->Now();

@@ -53,7 +53,9 @@ class BrokerRole {
   void Start();
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnControllerChanged(NodeId leader);  // kNoNode if none is known
-  // Also waits for the application's data plane to release what has moved.
+  // Flushes the in-process producers, and lets the consumers leave their groups. Blocks for a part of `timeout`.
+  void StopClients(absl::Duration timeout);
+  // Lets the consumers leave first. Also waits for the application's data plane to release what has moved.
   void BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   // Moves this broker's partition leaderships to other brokers, and then halts the node.
   void LeaveBecause(absl::Status cause);
@@ -61,6 +63,7 @@ class BrokerRole {
 
  private:
   void OnBrokerStatus(const broker::LifecycleStatus& now);
+  void HandOver(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   void HandOverPartitions(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   void ChooseIsrOwner();
   [[nodiscard]] bool HasDisk() const;

@@ -51,6 +51,9 @@ class KafkaPlane final : public RecordPlane {
   void SetLeadingEpoch(BrokerEpoch epoch) override { replicas_->SetBrokerEpoch(epoch); }
   void OnControllerChanged() override { replicas_->OnControllerChanged(); }
 
+  void StopClients(bool finishes_writes, absl::Duration timeout, Task done) override {
+    clients_->StopClients(finishes_writes, timeout, std::move(done));
+  }
   void StopServing(absl::Duration limit) override;
   void Flush(absl::Duration limit) override;
   void Detach() override { replicas_.reset(); }

@@ -689,6 +689,7 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
   const auto left = [&] { return std::max(until - dependencies_.clock->Now(), absl::ZeroDuration()); };
   absl::Status& result = shutdown_result_;
   if (alive && status().fault.ok()) {
+    if (broker_ != nullptr) broker_->StopClients(left());
     if (broker_ != nullptr && options_.controlled_shutdown && deadline > absl::ZeroDuration()) {
       // The rest of the time is for the quorum's own hand-over.
       const auto moved =

@@ -1,5 +1,6 @@
 #include "node/record_access.h"
 
+#include <algorithm>
 #include <system_error>
 #include <type_traits>
 #include <utility>
@@ -26,6 +27,9 @@ constexpr int16_t kLocalFetchVersion = 13;    // uses topic ids, so a re-created
 constexpr int16_t kLocalListOffsetsVersion = 9;
 constexpr int16_t kLocalInitProducerIdVersion = 4;
 constexpr char kLocalClientId[] = "in-process";
+// A step of an orderly stop can't complete if too few brokers are left, and must leave time for the hand-over.
+constexpr absl::Duration kStopStepMax = absl::Seconds(5);
+constexpr int kStopStepsPerTimeout = 5;
 
 // Wraps a client's callback, so that it can receive the response of this node's own broker.
 template <typename Response>
@@ -60,13 +64,62 @@ void RecordAccess::Open(broker::Replicas* replicas, broker::ReplicaChannel* chan
   running_ = {running_.worker, replicas, channel, consumers};
 }
 
+// The consumers stop first and commit last. Their commits then cover only records whose results the producers have
+// sent.
+void RecordAccess::StopClients(bool finishes_writes, absl::Duration timeout, Task done) {
+  Clients clients;
+  {
+    const MutexLock lock(mutex_);
+    for (const std::weak_ptr<Client>& weak : clients_) clients.push_back(weak.lock());
+  }
+  std::erase(clients, nullptr);
+  if (clients.empty()) return std::move(done)();
+  for (const std::shared_ptr<Client>& client : clients) client->StopPolling(client::NodeStopped());
+  const absl::Duration step_max = std::min(timeout / kStopStepsPerTimeout, kStopStepMax);
+  Task leave = [this, clients, step_max, done = std::move(done)]() mutable {
+    RunStopStep(clients, &Client::LeaveGroup, step_max, std::move(done));
+  };
+  finishes_writes ? RunStopStep(clients, &Client::FinishWrites, step_max, std::move(leave)) : std::move(leave)();
+}
+
+void RecordAccess::RunStopStep(const Clients& clients, StopStep step, absl::Duration timeout, Task then) {
+  RelockableLock lock(mutex_);
+  if (!close_cause_.ok()) {
+    lock.Unlock();
+    return std::move(then)();
+  }
+  const uint64_t id = ++last_step_;
+  after_steps_.emplace(id, std::move(then));
+  lock.Unlock();
+  const auto end = [weak = weak_from_this(), id] {
+    if (const std::shared_ptr<RecordAccess> self = weak.lock()) self->EndStopStep(id);
+  };
+  PostAfter(timeout, end);
+  // A client may release the token under its own lock, so the next step begins in a task of its own.
+  const std::shared_ptr<void> token(nullptr, [weak = weak_from_this(), end](void*) {
+    if (const std::shared_ptr<RecordAccess> self = weak.lock()) self->Post(end);
+  });
+  Post([clients, step, token] {
+    for (const std::shared_ptr<Client>& client : clients) ((*client).*step)(token);
+  });
+}
+
+void RecordAccess::EndStopStep(uint64_t id) {
+  RelockableLock lock(mutex_);
+  auto then = after_steps_.extract(id);
+  lock.Unlock();
+  if (!then.empty()) std::move(then.mapped())();
+}
+
 void RecordAccess::Close(const absl::Status& cause) {
   std::vector<std::weak_ptr<Client>> clients;
+  std::map<uint64_t, Task> after_steps;
   {
     const MutexLock lock(mutex_);
     if (!close_cause_.ok()) return;
     close_cause_ = cause;
     clients.swap(clients_);
+    after_steps.swap(after_steps_);
   }
   for (const std::weak_ptr<Client>& weak : clients) {
     if (const std::shared_ptr<Client> client = weak.lock()) client->Close(cause);
@@ -80,6 +133,7 @@ void RecordAccess::Close(const absl::Status& cause) {
   }
   worker.reset();  // runs the worker's remaining tasks, which find that the node is closed
   remote_.Clear();
+  for (auto& [id, then] : after_steps) std::move(then)();
 }
 
 absl::Status RecordAccess::Register(const std::shared_ptr<Client>& client) {

@@ -10,6 +10,7 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -27,7 +28,7 @@
 
 namespace quorate::node {
 
-class RecordAccess final : public client::LocalNode {
+class RecordAccess final : public client::LocalNode, public std::enable_shared_from_this<RecordAccess> {
  public:
   // The node owns the objects behind these pointers.
   struct Parts {
@@ -55,6 +56,9 @@ class RecordAccess final : public client::LocalNode {
   void Open(broker::Replicas* replicas, broker::ReplicaChannel* channel, broker::ConsumerChannel* consumers);
   // The consumers name this epoch when they join a group.
   void OnRegistered(BrokerEpoch epoch) { broker_epoch_ = epoch.value(); }
+  // Runs the steps of an orderly stop (LocalNode::Client), within a part of `timeout`. Without `finishes_writes`, the
+  // producers go on. `done` runs once, on any thread, and at the latest inside Close.
+  void StopClients(bool finishes_writes, absl::Duration timeout, Task done);
   // Closes all clients; their last callbacks still run on the application's thread. Returns once no thread is using the
   // objects in Parts. A second call to Close does nothing.
   void Close(const absl::Status& cause);
@@ -110,6 +114,13 @@ class RecordAccess final : public client::LocalNode {
     broker::ConsumerChannel* consumers = nullptr;
   };
 
+  using Clients = std::vector<std::shared_ptr<Client>>;
+  using StopStep = void (Client::*)(const std::shared_ptr<void>& token);
+
+  // Runs `then` once all clients have completed `step`, or `timeout` has passed, or the node is closed.
+  void RunStopStep(const Clients& clients, StopStep step, absl::Duration timeout, Task then) QUORATE_EXCLUDES(mutex_);
+  void EndStopStep(uint64_t id) QUORATE_EXCLUDES(mutex_);
+
   // Runs the callback `use`, and keeps the node's objects alive meanwhile. If the node is closed or no client has
   // registered, returns false and doesn't run the callback. The callback must neither block nor call the application.
   bool WithNode(absl::FunctionRef<void(const Running&)> use) QUORATE_EXCLUDES(mutex_);
@@ -134,6 +145,8 @@ class RecordAccess final : public client::LocalNode {
   Running running_ QUORATE_GUARDED_BY(mutex_);
   std::unique_ptr<Executor> worker_ QUORATE_GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<Client>> clients_ QUORATE_GUARDED_BY(mutex_);
+  std::map<uint64_t, Task> after_steps_ QUORATE_GUARDED_BY(mutex_);  // the `then` of each running step
+  uint64_t last_step_ QUORATE_GUARDED_BY(mutex_) = 0;
   absl::Status close_cause_ QUORATE_GUARDED_BY(mutex_);  // OK until Close begins
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;       // set once the clients are closed
   int users_ QUORATE_GUARDED_BY(mutex_) = 0;             // threads inside WithNode

@@ -311,6 +311,37 @@ TEST_CASE("No Kafka topic takes the name of a declared topic that awaits its ins
   CHECK(CreateOn(member->node(), {.name = "orders"}) == absl::OkStatus());
 }
 
+TEST_CASE("Shutdown flushes the producers, and aborts an open transaction", "[embedding][stop]") {
+  constexpr int kRecords = 200;
+  const Shop shop;
+  auto member = ClusterMember::Open(shop.Options()).value();
+  REQUIRE(member->WaitUntilReady(kLongWait) == absl::OkStatus());
+  const auto open = Producer::Create(member->node(), {.transactional_id = "billing"}).value();
+  REQUIRE(Await<absl::Status>([&](auto done) { open->BeginTransaction(std::move(done)); }) == absl::OkStatus());
+  open->Send({.topic = "orders", .value = "never committed"}, nullptr);
+  REQUIRE(open->Flush(kLongWait) == absl::OkStatus());
+  const auto producer = Producer::Create(member->node(), {.batch_bytes = 2000}).value();
+  std::atomic<int> stored = 0;
+  for (int i = 0; i < kRecords; ++i) {
+    producer->Send({.topic = "orders", .value = "paid"}, [&](const auto& result) { stored += result.ok() ? 1 : 0; });
+  }
+  REQUIRE(member->Shutdown(kLongWait) == absl::OkStatus());
+  CHECK(stored == kRecords);
+
+  member = ClusterMember::Open(shop.Options()).value();
+  const auto consumer = Consumer::Create(member->node(), {.read_committed = true}).value();
+  REQUIRE(consumer->Assign({{"orders", 0}}, ReadFrom::Beginning()).ok());
+  int read = 0;
+  const auto has_all = [&] {
+    for (const auto& each : consumer->Poll(absl::ZeroDuration()).value_or(Consumer::Polled())) {
+      read += static_cast<int>(each.second.records.size());
+    }
+    return read >= kRecords;
+  };
+  CHECK(testing::WaitUntil(has_all, ProducerOptions().transaction_timeout / 2));
+  CHECK(read == kRecords);
+}
+
 TEST_CASE("A member's listener takes SASL from configure", "[embedding]") {
   const Shop shop;
   ClusterMemberOptions options = shop.Options();

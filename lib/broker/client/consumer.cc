@@ -74,12 +74,11 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
     woken_ = true;
     prefetcher_->Interrupt();
   }
-  void Commit(const Positions& positions, Consumer::CommitDone done) {
-    prefetcher_->OnCommit(positions);
-    offsets_->Commit(positions, membership(), prefetcher_->Topics(), std::move(done));
-  }
+  void Commit(const Positions& positions, Consumer::CommitDone done);
   ConsumerOffsets& offsets() { return *offsets_; }
   Prefetcher& prefetcher() { return *prefetcher_; }
+  void StopPolling(const absl::Status& cause) override;
+  void LeaveGroup(const std::shared_ptr<void>& token) override;
   void Close(const absl::Status& cause) override;
   // Runs the remaining callbacks. Call Close first. No callback runs after Drain returns.
   void Drain() { calls_->Drain(); }
@@ -90,6 +89,14 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
     RebalanceCallbacks callbacks;
   };
   using SubscriptionPtr = std::shared_ptr<const Subscription>;
+  // What StopPolling leaves to LeaveGroup. It outlasts Close, because the application may destroy the consumer as soon
+  // as Poll fails.
+  struct Departure {
+    std::shared_ptr<GroupMember> member;
+    Membership membership;
+    Positions positions;
+    TopicIds topics;
+  };
 
   // Handles the group member's events, and auto-commits if the interval has passed.
   absl::Status ServeGroup(const SubscriptionPtr& subscription);
@@ -107,8 +114,10 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   const std::shared_ptr<Prefetcher> prefetcher_;
   std::atomic<bool> woken_ = false;
 
-  Mutex mutex_;                                     // lock it before the prefetcher's mutex
-  absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the consumer is closed
+  Mutex mutex_;                                      // lock it before the prefetcher's mutex
+  absl::Status closed_ QUORATE_GUARDED_BY(mutex_);   // OK until the consumer is closed
+  absl::Status stopped_ QUORATE_GUARDED_BY(mutex_);  // OK until StopPolling ends the subscription
+  std::optional<Departure> departure_ QUORATE_GUARDED_BY(mutex_);
   SubscriptionPtr subscription_ QUORATE_GUARDED_BY(mutex_);
   // The consumer's member id and generation at the time of its latest assignment. Each commit includes both values, so
   // that the coordinator can refuse a stale commit after a rebalance.
@@ -147,6 +156,20 @@ void ConsumerCore::FindOffset(const TopicPartition& partition, ReadFrom from, Co
     const absl::StatusOr<Offset> found = raw.ok() ? absl::StatusOr<Offset>(raw->from) : raw.status();
     calls->Complete(id, [report, found] { report(found); });
   });
+}
+
+void ConsumerCore::Commit(const Positions& positions, Consumer::CommitDone done) {
+  {
+    // The final commit omits the last Poll, and must not undo this one.
+    const MutexLock lock(mutex_);
+    prefetcher_->OnCommit(positions);
+    if (departure_.has_value()) {
+      std::erase_if(departure_->positions, [&](const auto& position) {
+        return std::ranges::count(positions, position.first, &Positions::value_type::first) > 0;
+      });
+    }
+  }
+  offsets_->Commit(positions, membership(), prefetcher_->Topics(), std::move(done));
 }
 
 absl::StatusOr<std::vector<TopicPartition>> ConsumerCore::ListPartitions(absl::string_view topic) {
@@ -212,6 +235,7 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
   {
     const MutexLock lock(mutex_);
     if (!closed_.ok() || subscription_ == nullptr) return closed_;
+    if (!stopped_.ok()) return stopped_;
     subscription = std::exchange(subscription_, nullptr);
     owned = std::exchange(owns_partitions_, false);
   }
@@ -244,6 +268,7 @@ absl::StatusOr<Consumer::Polled> ConsumerCore::Poll(absl::Duration timeout) {
     {
       const MutexLock lock(mutex_);
       if (!closed_.ok()) return closed_;
+      if (!stopped_.ok()) return stopped_;
       subscription = subscription_;
     }
     if (woken_.exchange(false)) return Consumer::Polled();
@@ -328,6 +353,30 @@ absl::Status ConsumerCore::OnRevoked(const SubscriptionPtr& subscription, bool l
   offsets_->AutoCommit(positions, member, topics);
   offsets_->AfterCommits([member = subscription->member] { member->Join(); });
   return status;
+}
+
+// ---- The end -------------------------------------------------------------------------------------------
+
+// `membership_` stays, so that the coordinator refuses a later commit, also one in a transaction.
+void ConsumerCore::StopPolling(const absl::Status& cause) {
+  const MutexLock lock(mutex_);
+  if (subscription_ == nullptr || !stopped_.ok()) return;
+  stopped_ = cause;
+  departure_ = Departure{subscription_->member, membership_,
+                         options_.auto_commit ? prefetcher_->KnownPositions(LastPoll::kOmitted) : Positions(),
+                         prefetcher_->Topics()};
+  prefetcher_->Close(cause);
+}
+
+void ConsumerCore::LeaveGroup(const std::shared_ptr<void>& token) {
+  std::optional<Departure> departure;
+  {
+    const MutexLock lock(mutex_);
+    departure.swap(departure_);
+  }
+  if (!departure.has_value()) return;
+  offsets_->AutoCommit(departure->positions, departure->membership, departure->topics);
+  offsets_->AfterCommits([member = departure->member, token] { member->Leave(token); });
 }
 
 void ConsumerCore::Close(const absl::Status& cause) {

@@ -52,6 +52,13 @@ class LocalNode {
   class Client {
    public:
     virtual ~Client() = default;
+    // The three steps of an orderly stop, in their order. The client holds `token` until the step is complete.
+    // A group's member returns no more records, and Poll fails with `cause`.
+    virtual void StopPolling(const absl::Status& /*cause*/) {}
+    // A producer completes the records that it has, and ends its transaction.
+    virtual void FinishWrites(const std::shared_ptr<void>& /*token*/) {}
+    // The member commits what the application had handled at StopPolling, and leaves.
+    virtual void LeaveGroup(const std::shared_ptr<void>& /*token*/) {}
     // Fails all pending and later calls with `cause`.
     virtual void Close(const absl::Status& cause) = 0;
   };

@@ -137,6 +137,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   // Returns the TransactionManager. If the producer has no transactional id, passes an error to `*done` and returns
   // null.
   TransactionManager* TransactionsFor(Producer::TransactionDone* done);
+  void FinishWrites(const std::shared_ptr<void>& token) override;
   void Close(const absl::Status& cause) override;
   // Runs the remaining callbacks. Call Close first. No callback runs after Drain returns.
   void Drain() { callbacks_->Drain(); }
@@ -185,6 +186,8 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
                                        bool* create) const;
   void FailHeldLocked(HeldQueue* queue, const absl::Status& cause) QUORATE_REQUIRES(mutex_);
   void OnTopicCreated(const std::string& topic, const absl::Status& status);
+  // Holds `token` until the callbacks of all earlier records have run.
+  void HoldUntilFlushed(const std::shared_ptr<void>& token) QUORATE_EXCLUDES(mutex_);
   [[nodiscard]] bool IsInCallback() const { return callbacks_->RunsHere() || node_->IsInApplication(); }
 
   const std::shared_ptr<LocalNode> node_;
@@ -430,6 +433,33 @@ void ProducerCore::OnTopicCreated(const std::string& topic, const absl::Status& 
 
 // ---- Flush and Close -----------------------------------------------------------------------------------
 
+void ProducerCore::HoldUntilFlushed(const std::shared_ptr<void>& token) {
+  const auto attach_token = [&token](Producer::Done* done) {
+    *done = [token, done = std::move(*done)](absl::StatusOr<RecordPosition> result) mutable {
+      if (done) std::move(done)(std::move(result));
+    };
+  };
+  {
+    const MutexLock lock(mutex_);
+    for (auto& [name, topic] : topics_) {
+      for (auto& [partition, queue] : topic.held) {
+        for (HeldRecord& held : queue.records) attach_token(&held.done);
+      }
+    }
+    // A partition's callbacks run in order, so it is enough to wait for each partition's last callback.
+    sender_->ForEachLastCallback(attach_token);
+  }
+  Producer::Done marker;
+  attach_token(&marker);
+  callbacks_->Push(Delivery{std::move(marker), RecordPosition()});  // also wait for callbacks that are already queued
+  callbacks_->Schedule();
+}
+
+void ProducerCore::FinishWrites(const std::shared_ptr<void>& token) {
+  if (transactions_ != nullptr) transactions_->Stop(token);
+  HoldUntilFlushed(token);
+}
+
 absl::Status ProducerCore::Flush(absl::Duration timeout) {
   if (IsInCallback()) {
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
@@ -451,25 +481,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
   auto flushed = std::make_shared<FlushState>();
   std::future<void> future = flushed->done.get_future();
   std::shared_ptr<void> token(nullptr, [flushed](void*) { flushed->done.set_value(); });
-  const auto attach_token = [&token](Producer::Done* done) {
-    *done = [token, done = std::move(*done)](absl::StatusOr<RecordPosition> result) mutable {
-      if (done) std::move(done)(std::move(result));
-    };
-  };
-  {
-    const MutexLock lock(mutex_);
-    for (auto& [name, topic] : topics_) {
-      for (auto& [partition, queue] : topic.held) {
-        for (HeldRecord& held : queue.records) attach_token(&held.done);
-      }
-    }
-    // A partition's callbacks run in order, so it is enough to wait for each partition's last callback.
-    sender_->ForEachLastCallback(attach_token);
-  }
-  Producer::Done marker;
-  attach_token(&marker);
-  callbacks_->Push(Delivery{std::move(marker), RecordPosition()});  // also wait for callbacks that are already queued
-  callbacks_->Schedule();
+  HoldUntilFlushed(token);
   token.reset();
   const std::future_status waited = future.wait_for(absl::ToChronoNanoseconds(until - SystemClock()->Now()));
   if (waited == std::future_status::ready) return absl::OkStatus();

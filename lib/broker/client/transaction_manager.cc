@@ -78,6 +78,7 @@ void TransactionManager::Call(std::shared_ptr<const Request> request, Retries re
 }
 
 absl::Status TransactionManager::CheckStateLocked(State expected) const {
+  if (closed_.ok() && stopped_) return NodeStopped();
   if (!closed_.ok() || state_ == expected) return closed_;
   const char* const why = state_ == State::kIdle   ? "no transaction is open: call BeginTransaction first"
                           : state_ == State::kOpen ? "a transaction is already open"
@@ -95,15 +96,30 @@ void TransactionManager::Report(Producer::TransactionDone done, absl::Status sta
 void TransactionManager::Finish(State next, absl::Status status) {
   {
     const MutexLock lock(mutex_);
+    stop_token_.reset();
     state_ = next;
     Report(std::exchange(done_, nullptr), std::move(status));
   }
   callbacks_->Schedule();
 }
 
+void TransactionManager::Stop(const std::shared_ptr<void>& token) {
+  {
+    const MutexLock lock(mutex_);
+    if (!closed_.ok() || std::exchange(stopped_, true) || state_ == State::kIdle || state_ == State::kBeginning) return;
+    stop_token_ = token;
+    if (std::exchange(state_, State::kEnding) == State::kEnding) return;
+    commits_ = false;
+    offsets_ = {};
+    if (records_in_flight_ > 0) return;
+  }
+  SendEndTxn();
+}
+
 void TransactionManager::Close(const absl::Status& cause) {
   const MutexLock lock(mutex_);
   closed_ = cause;
+  stop_token_.reset();
   Report(std::exchange(done_, nullptr), Restated(cause, Outcome::kUnknown));
 }
 

@@ -40,6 +40,9 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
   absl::Status Admit(Producer::Done* done) QUORATE_EXCLUDES(mutex_);
   // Call it when the producer refuses a record. The open transaction then lacks that record, so End will abort it.
   void OnRecordLost(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
+  // Refuses later calls and records, and aborts an open transaction, which would hold up its partitions' readers and
+  // its group until it timed out. Holds `token` until the transaction, or a commit in flight, has ended.
+  void Stop(const std::shared_ptr<void>& token) QUORATE_EXCLUDES(mutex_);
   // Fails a pending call to Begin or End with `cause`. Close only queues that call's callback. To run the callback,
   // call CallbackQueue::Schedule afterwards.
   void Close(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
@@ -75,6 +78,8 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
 
   Mutex mutex_;
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::shared_ptr<void> stop_token_ QUORATE_GUARDED_BY(mutex_);
   State state_ QUORATE_GUARDED_BY(mutex_) = State::kIdle;
   Producer::TransactionDone done_ QUORATE_GUARDED_BY(mutex_);  // set while beginning or ending
   int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;

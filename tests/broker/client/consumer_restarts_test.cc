@@ -76,5 +76,20 @@ TEST_CASE("A sole broker's new consumer doesn't wait for the session of its pred
   CHECK(cluster.clock().Now() - began < absl::Seconds(10));
 }
 
+TEST_CASE("Before its broker hands over, a consumer commits all but its last Poll, and leaves", "[restarts]") {
+  ThreeConsumers group;
+  const int victim = GENERATE(true, false) ? group.Coordinator() : Other(group.Coordinator());
+  Consumer& consumer = *group.consumers[victim];
+  const int32_t partition = consumer.Assignment().at(0).partition;
+  group.cluster.Fill(partition, 1000);
+  group.cluster.PollRecords(consumer);
+  const Offset last = group.cluster.PollRecords(consumer).at(0).second.records.at(0).offset;
+  REQUIRE(group.cluster.ControlledShutdown(victim, absl::Seconds(30)).ok());
+  CHECK(ReasonOf(consumer.Poll(absl::ZeroDuration()).status()) == Reason::kShuttingDown);
+  CHECK(group.cluster.Committed(Other(victim), partition) == last.value());
+  group.RequireTakeOver(victim);
+  CHECK(KafkaErrorOf(group.cluster.Commit(consumer, partition, 1000)) == kafka_errors::kUnknownMemberId);
+}
+
 }  // namespace
 }  // namespace quorate::node
