@@ -25,6 +25,7 @@
 #include "controller/bounds.h"
 #include "controller/errors.h"
 #include "controller/imports.h"
+#include "metadata/default_replicas.h"
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
 #include "metadata/raft_groups.h"
@@ -383,9 +384,18 @@ size_t MinIsrOf(const MetadataImage& image, const TopicId& topic) {
   return 1;
 }
 
+namespace {
+
+int32_t MinIsrToPublish(const ControllerConfig& config, const MetadataImage& image) {
+  const bool has_own = config.min_insync_replicas > 1 || config.properties.contains(kMinIsrKey);
+  return has_own ? config.min_insync_replicas : metadata::DefaultOfMembers(image, metadata::kDefaultMinIsrFeature);
+}
+
+}  // namespace
+
 bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image) {
-  return config.min_insync_replicas > 1 && image.quorate_version() >= kQuorateVersionElr &&
-         !image.ClusterConfigs().contains(kMinIsrKey);
+  return image.quorate_version() >= kQuorateVersionElr && !image.ClusterConfigs().contains(kMinIsrKey) &&
+         MinIsrToPublish(config, image) > 1;
 }
 
 // Sets the cluster-wide min.insync.replicas for the first time.
@@ -397,7 +407,7 @@ bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& imag
 void PublishMinIsr(const ControllerConfig& config, Draft& draft) {
   if (!MustPublishMinIsr(config, draft.image())) return;
   draft.Add(metadata::ConfigRecord{metadata::ResourceOf(kNoNode), std::string(kMinIsrKey),
-                                   absl::StrCat(config.min_insync_replicas)});
+                                   absl::StrCat(MinIsrToPublish(config, draft.image()))});
 }
 
 void ClearElrs(absl::string_view topic, Draft& draft) {

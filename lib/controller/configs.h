@@ -53,8 +53,9 @@ inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 size_t MinIsrOf(const MetadataImage& image, const TopicId& topic);
 
 // Returns true if the controller's configuration file sets min.insync.replicas above 1 and the metadata has no
-// cluster-wide value yet. PublishMinIsr then writes the file's value to the metadata. The result is always false until
-// quorate.version reaches kQuorateVersionElr.
+// cluster-wide value yet. PublishMinIsr then writes the file's value to the metadata. If the file lacks the key, the
+// registered members' value counts (metadata/default_replicas.h). The result is always false until quorate.version
+// reaches kQuorateVersionElr.
 bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image);
 void PublishMinIsr(const ControllerConfig& config, Draft& draft);
 

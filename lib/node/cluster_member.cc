@@ -21,6 +21,7 @@
 #include "cluster/health/monitor/node_health.h"
 #include "cluster/sharded_state/plane_health.h"
 #include "config/listener_security.h"
+#include "config/option_fields.h"
 #include "metadata/default_replicas.h"
 #include "metadata/hosting.h"
 #include "multiraft/queued_log_sink.h"
@@ -238,6 +239,9 @@ class RunningMember final : public ClusterMember {
     if (has_kafka) {
       parts->features.push_back(
           {std::string(metadata::kDefaultReplicasFeature), 0, plan.node.default_replication_factor});
+      const int64_t min_isr = config::BrokerNumber(plan.node.properties, "min.insync.replicas");
+      parts->features.push_back({std::string(metadata::kDefaultMinIsrFeature), 0,
+                                 static_cast<int16_t>(std::min<int64_t>(min_isr, INT16_MAX))});
     }
     DeclareTopics(plan.topics, plan.configure_host, parts.get());
     if (!plan.is_worker && parts->raft == nullptr)

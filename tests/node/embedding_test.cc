@@ -300,6 +300,27 @@ TEST_CASE("A controller without kafka gives a topic the replicas that the broker
   CHECK(image->FindPartition(image->FindTopic("orders").value().id, 0)->replicas.size() == 2);
 }
 
+TEST_CASE("A controller without kafka takes min.insync.replicas from the brokers", "[embedding][min_isr]") {
+  const Shop shop;
+  ClusterMemberOptions plain = shop.Options();
+  plain.kafka.reset();
+  const auto controller = ClusterMember::Open(std::move(plain)).value();
+  std::vector<std::unique_ptr<ClusterMember>> brokers;
+  for (const int id : {2, 3, 4}) {
+    ClusterMemberOptions options = shop.Options(id);
+    options.configure = [](NodeOptions& node) { node.default_replication_factor = 3; };
+    brokers.push_back(ClusterMember::Open(std::move(options)).value());
+  }
+  for (const auto& broker : brokers) REQUIRE(broker->WaitUntilReady(kLongWait) == absl::OkStatus());
+  Order(brokers.front()->node());
+  REQUIRE(brokers.back()->Shutdown(kLongWait) == absl::OkStatus());
+  const auto forbids_next_stop = [&] {
+    return absl::StrContains(controller->WaitUntilInSync({}).message(), "no spare replica without broker 4");
+  };
+  CHECK(testing::WaitUntil(forbids_next_stop, kLongWait));
+  CHECK(controller->node()->image()->ClusterConfigs() == ConfigMap{{"min.insync.replicas", "2"}});
+}
+
 TEST_CASE("No Kafka topic takes the name of a declared topic that awaits its instances", "[embedding]") {
   const Shop shop;
   ClusterMemberOptions options = shop.Options();
