@@ -294,6 +294,30 @@ bool IsUnusedByListeners(const NodeOptions& options, absl::string_view key, absl
 
 }  // namespace
 
+void ApplyProperties(NodeOptions defaults, NodeOptions* options) {
+  // An application that has parsed a file may have reset these fields on purpose.
+  constexpr absl::string_view kOnlyByField[] = {"metadata.log.dir", "quorate.http.listener",
+                                                "allow.everyone.if.no.acl.found"};
+  const Values& set = options->properties;
+  const absl::Duration fetch_before = options->timeouts.fetch;
+  const std::vector<Field> fields = FieldsOf(*options);
+  const std::vector<Field> default_fields = FieldsOf(defaults);
+  for (size_t i = 0; i < fields.size(); ++i) {
+    const auto property = set.find(fields[i].key);
+    if (property == set.end() || std::ranges::count(kOnlyByField, fields[i].key) > 0) continue;
+    // ValidateNodeOptions reports an invalid value.
+    if (TextOf(fields[i]) == TextOf(default_fields[i])) SetField(fields[i], property->second).IgnoreError();
+  }
+  QuorumTimeouts& timeouts = options->timeouts;
+  if (timeouts.fetch != fetch_before && timeouts.silence_min == defaults.timeouts.silence_min) {
+    timeouts.silence_min = std::min(timeouts.silence_min, timeouts.fetch);  // as in ReadFields
+  }
+  for (const auto& [key, limit] : {std::pair{"max.connections", &options->connections_max},
+                                   std::pair{"max.connections.per.ip", &options->connections_per_address_max}}) {
+    if (*limit == 0 && set.contains(key)) *limit = static_cast<int>(BrokerNumber(set, key));
+  }
+}
+
 std::vector<OptionProblem> IgnoredProperties(const NodeOptions& options) {
   PropertiesReader reader("NodeOptions::properties", nullptr);
   reader.Load("", {options.properties.begin(), options.properties.end()});

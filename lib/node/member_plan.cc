@@ -13,6 +13,7 @@
 #include "base/guarded_log_sink.h"
 #include "base/voter_check.h"
 #include "config/listener_security.h"
+#include "config/server_properties.h"
 #include "metadata/hosting.h"
 #include "net/local_address.h"
 #include "node/declared_topics.h"
@@ -184,12 +185,15 @@ absl::StatusOr<MemberPlan> PlanMember(ClusterMemberOptions options, NodeDependen
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrJoin(problems, "; "));
   }
   NodeOptions node = MemberNodeOptions(options, *std::move(members));
+  NodeOptions defaults;
+  defaults.default_replication_factor = node.default_replication_factor;
   const auto complete = [&] {
     absl::Status status = options.http == nullptr ? absl::OkStatus() : UseStatusServer(options.http, &node);
     if (options.configure != nullptr) options.configure(node);
     return status;
   };
   if (absl::Status bad = quorum::Guarded("the options", complete, Reason::kInvalidArgument); !bad.ok()) return bad;
+  config::ApplyProperties(std::move(defaults), &node);
   const bool wanted_kafka = std::exchange(node.hosts_kafka_topics, options.kafka.has_value());
   // It follows `configure`, because with two replicas it would stop all writes at each restart.
   if (node.hosts_kafka_topics && node.default_replication_factor >= 3)

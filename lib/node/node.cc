@@ -202,6 +202,7 @@ void node::FillEnvironment(NodeDependencies* dependencies) {
 
 absl::StatusOr<std::unique_ptr<Node>> node::OpenNode(NodeOptions options, NodeDependencies dependencies,
                                                      std::unique_ptr<BrokerLayer> layer) {
+  config::ApplyProperties({}, &options);
   if (absl::Status bad = layer == nullptr ? CheckNeedsNoBrokerLayer(options) : absl::OkStatus(); !bad.ok()) return bad;
   if (absl::Status bad = ValidateNodeOptions(options); !bad.ok()) return bad;
   if (absl::Status bad = CheckDataPlane(options, dependencies); !bad.ok()) return bad;

@@ -158,10 +158,30 @@ TEST_CASE("a node warns of a property that a field overrules", "[settings]") {
   RecordsCluster cluster(1);
   const auto log = std::make_shared<broker::KeptLog>();
   cluster.At(1).log_sink = log;
+  cluster.At(1).options.num_partitions = 2;
   cluster.At(1).options.properties = {{"num.partitions", "7"}, {"log.retention.ms", "1000"}};
   cluster.StartAll();
   CHECK(log->Count("event=property_ignored key=num.partitions") == 1);
   CHECK(log->Count("event=property_ignored") == 1);
+}
+
+TEST_CASE("a property applies while its field has the default", "[settings][applies]") {
+  RecordsCluster cluster(1);
+  const auto log = std::make_shared<broker::KeptLog>();
+  cluster.At(1).log_sink = log;
+  cluster.At(1).options.properties = {{"auto.create.topics.enable", "false"},
+                                      {"num.partitions", "7"},
+                                      {"max.connections", "100"},
+                                      {"controller.quorum.fetch.timeout.ms", "100"},
+                                      {"metadata.log.dir", "/elsewhere"},
+                                      {"allow.everyone.if.no.acl.found", "true"}};
+  cluster.StartAll();
+  CHECK(KafkaErrorOf(cluster.Send(*cluster.MakeProducer(1), {.topic = "orders"}).status()) == 3);
+  REQUIRE(cluster.Create(1, "invoices", -1, 1).ok());
+  CHECK(cluster.Await([&] { return cluster.Partition(1, "invoices", 6).has_value(); }));
+  CHECK(log->Count("event=property_ignored key=metadata.log.dir") == 1);
+  CHECK(log->Count("event=property_ignored key=allow.everyone.if.no.acl.found") == 1);
+  CHECK(log->Count("event=property_ignored") == 2);
 }
 
 TEST_CASE("a broker-wide retention of zero is refused, and so is tiered storage", "[settings]") {
