@@ -2,6 +2,7 @@
 // key. Most such keys are named in topic_keys.cc instead.
 #include <cstdint>
 
+#include "config/auto_creation.h"
 #include "config/key_rows.h"
 #include "config/property_defaults.h"
 #include "quorate/limits.h"
@@ -207,6 +208,9 @@ constexpr KeyRow kBrokerKeys[] = {
         .Note("Only a Metadata request does so."),
     Int("quorate.auto.create.topics.max", "10000", AtLeast(1),
         "Automatic creation stops once the cluster has this many topics."),
+    List(kExcludedTopicsKey, kNone, kAnything,
+         "Topics that are never created automatically. Their clients wait for them.")
+        .Note("A node adds the Kafka topics that it declares."),
     Boolean("delete.topic.enable", kField<&NodeOptions::delete_topics>, "Whether topics may be deleted."),
     Boolean("auto.leader.rebalance.enable", "true",
             "Whether a partition's preferred leader takes over once it is in sync again."),

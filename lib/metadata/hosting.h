@@ -59,7 +59,7 @@ inline bool HasFeature(const std::vector<FeatureRange>& features, absl::string_v
 // A worker has no disk, and its id ends with its process (controller/workers.h).
 inline bool IsWorker(const BrokerInfo& broker) { return HasFeature(broker.features, kWorkerFeature); }
 
-// True for every topic if the broker declares none, as a Node does. Nobody declares Kafka topics.
+// True for every topic if the broker declares none, as a Node does. No broker registers Kafka topics.
 inline bool TakesTopic(const std::vector<FeatureRange>& features, TopicKind kind, absl::string_view topic) {
   return kind == TopicKind::kRecords || !HasFeature(features, kDeclaringFeature) ||
          std::ranges::any_of(features, [topic](const FeatureRange& feature) {

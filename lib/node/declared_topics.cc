@@ -4,11 +4,13 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "cluster/sharded_state/plane.h"
+#include "config/auto_creation.h"
 #include "config/keys.h"
 #include "controller/topics.h"
 #include "metadata/hosting.h"
@@ -26,6 +28,7 @@ constexpr size_t kDeclaredNameBytesMax = limits::kTopicNameBytesMax - metadata::
 // One batch of records creates a topic with its partitions and configs.
 constexpr auto kDeclaredPartitionsMax = static_cast<int32_t>(limits::kRecordsPerOperationMax) - 100;
 constexpr int kOtherRecordsPerTopic = 2;  // its own, and the term of a deleted namesake
+constexpr int16_t kDefaultReplicas = -1;
 constexpr absl::Duration kDeclarationTimeout = absl::Seconds(10);
 constexpr absl::Duration kDeclarationPause = absl::Milliseconds(500);
 
@@ -36,7 +39,13 @@ int32_t RecordsPerPartition(const NewTopic& topic) {
 }
 
 // Returns an empty text if the declaration says clearly who serves the topic.
-absl::string_view FindServerFault(const DeclaredTopic& topic, bool is_worker) {
+absl::string_view FindServerFault(const DeclaredTopic& topic, bool is_worker, bool has_kafka) {
+  if (topic.kind == TopicKind::kRecords) {
+    const bool has_server = topic.data_plane != nullptr || topic.lease.has_value() || topic.state_machines != nullptr ||
+                            topic.configure_group != nullptr;
+    if (has_server) return "a Kafka topic has no data_plane, lease, state_machines or configure_group";
+    return has_kafka ? "" : "a Kafka topic needs the option kafka";
+  }
   if (topic.state_machines == nullptr) {
     if (topic.kind == TopicKind::kRaft || topic.configure_group != nullptr) return "state_machines is not set";
     return topic.data_plane == nullptr ? "data_plane is not set, nor is state_machines" : "";
@@ -49,6 +58,7 @@ absl::string_view FindServerFault(const DeclaredTopic& topic, bool is_worker) {
 
 NewTopic NewTopicOf(const DeclaredTopic& declared) {
   NewTopic topic{declared.name, declared.partitions, declared.replicas, {}, declared.configs};
+  if (declared.kind == TopicKind::kRecords) return topic;
   topic.configs[std::string(kDataPlaneKey)] = declared.kind == TopicKind::kReplicated ? "replicated" : "ownership";
   if (declared.state_machines != nullptr) topic.configs[std::string(kDataPlaneKey)] = "raft";
   if (declared.lease.has_value()) {
@@ -109,7 +119,9 @@ std::optional<HealthProblem> CheckDeclaredCopies(const NewTopic& wanted, const T
 
 }  // namespace
 
-void CheckDeclaredTopics(const std::vector<DeclaredTopic>& topics, bool is_worker, std::vector<std::string>* problems) {
+void CheckDeclaredTopics(const ClusterMemberOptions& options, std::vector<std::string>* problems) {
+  const std::vector<DeclaredTopic>& topics = options.topics;
+  const bool is_worker = options.id == kNoNode;
   if (topics.size() > kDeclaredTopicsMax) {
     problems->push_back(absl::StrCat("topics has ", topics.size(), " entries, allowed are ", kDeclaredTopicsMax));
   }
@@ -128,11 +140,14 @@ void CheckDeclaredTopics(const std::vector<DeclaredTopic>& topics, bool is_worke
     }
     const int32_t replicas_max =
         topic.state_machines != nullptr ? metadata::kRaftReplicasMax : int32_t{limits::kReplicasMax};
-    if (topic.replicas < 1 || topic.replicas > replicas_max) {
+    const bool is_kafka = topic.kind == TopicKind::kRecords;
+    if ((topic.replicas < 1 || topic.replicas > replicas_max) && !(is_kafka && topic.replicas == kDefaultReplicas)) {
       refuse("replicas is ", topic.replicas, ", allowed are 1 to ", replicas_max);
     }
-    if (const absl::string_view fault = FindServerFault(topic, is_worker); !fault.empty()) refuse(fault);
-    if (topic.kind == TopicKind::kRecords) refuse("Kafka topics aren't declared: set kafka, and create them");
+    if (const absl::string_view fault = FindServerFault(topic, is_worker, options.kafka.has_value()); !fault.empty())
+      refuse(fault);
+    if (is_kafka && absl::StartsWith(topic.name, "__"))
+      refuse("names with two leading underscores are the cluster's own");
     if (topic.kind == TopicKind::kReplicated && is_worker) refuse("a replicated topic needs an id and storage.path");
     if (topic.configs.contains(std::string(kDataPlaneKey))) refuse("set kind instead of ", kDataPlaneKey);
     if (topic.configs.contains(std::string(kLeaseKey)) && topic.lease.has_value()) refuse("the lease is set twice");
@@ -142,11 +157,22 @@ void CheckDeclaredTopics(const std::vector<DeclaredTopic>& topics, bool is_worke
   }
 }
 
+void CompleteKafkaTopics(std::vector<DeclaredTopic>* topics, NodeOptions* node) {
+  for (DeclaredTopic& topic : *topics) {
+    if (topic.kind != TopicKind::kRecords) continue;
+    if (topic.replicas == kDefaultReplicas) topic.replicas = node->default_replication_factor;
+    std::string& excluded = node->properties[config::kExcludedTopicsKey];
+    absl::StrAppend(&excluded, excluded.empty() ? "" : ",", topic.name);
+  }
+}
+
 void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(QuorumHostOptions&)> configure_host,
                    MemberParts* member) {
   raft_topics::PlaneOptions raft{.configure_host = std::move(configure_host)};
   member->features.push_back({std::string(metadata::kDeclaringFeature)});
   for (const DeclaredTopic& topic : topics) {
+    // Every broker hosts a Kafka topic, and the controller would keep a registered name free for an application's.
+    if (topic.kind == TopicKind::kRecords) continue;
     member->features.push_back({absl::StrCat(metadata::kTopicFeaturePrefix, topic.name)});
     if (topic.state_machines != nullptr) raft.topics[topic.name] = {topic.state_machines, topic.configure_group};
   }

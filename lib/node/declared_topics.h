@@ -23,7 +23,10 @@
 namespace quorate::node {
 
 // Adds a sentence for each declaration that can't be right.
-void CheckDeclaredTopics(const std::vector<DeclaredTopic>& topics, bool is_worker, std::vector<std::string>* problems);
+void CheckDeclaredTopics(const ClusterMemberOptions& options, std::vector<std::string>* problems);
+
+// Gives the Kafka topics their default number of replicas, and keeps `node` from auto-creating them.
+void CompleteKafkaTopics(std::vector<DeclaredTopic>* topics, NodeOptions* node);
 
 // Adds the declarations to the registration, and makes the plane of the topics with state machines.
 void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(QuorumHostOptions&)> configure_host,

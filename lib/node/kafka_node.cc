@@ -1,4 +1,5 @@
 // Node::Create and KafkaBroker: the cluster layer's node, with the Kafka broker, OAuth and gRPC plugged in.
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,6 +10,7 @@
 #include "broker/oauth/node_tokens.h"
 #include "cluster/health/monitor/cluster_survey.h"
 #include "cluster/requests/admin_types.h"
+#include "config/auto_creation.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "metadata/hosting.h"
@@ -37,6 +39,7 @@ RecordAccess::Parts PartsForRecords(const NodeForClients& node) {
   parts.run_on_apply = node.run_on_apply;
   parts.is_in_application = node.is_in_application;
   parts.on_exception = node.on_exception;
+  parts.awaits_topic = std::bind_front(&config::IsExcludedFromAutoCreation, node.options->properties);
   parts.create_internal_topic = [node](absl::string_view name, Task done) {
     const auto make = name == broker::kGroupsTopic ? kafka::GroupsTopic : kafka::TransactionsTopic;
     node.requests()->CallWithin(

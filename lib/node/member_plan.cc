@@ -59,7 +59,7 @@ void CheckMemberOptions(const ClusterMemberOptions& options, std::vector<std::st
     if (!bad.ok()) problems->push_back(absl::StrCat("kafka: ", bad.message()));
   }
   if (options.join_timeout <= absl::ZeroDuration()) problems->emplace_back("join_timeout must be positive");
-  CheckDeclaredTopics(options.topics, options.id == kNoNode, problems);
+  CheckDeclaredTopics(options, problems);
 }
 
 // The listeners have Kafka's usual names, so that members and Nodes reach each other.
@@ -198,6 +198,7 @@ absl::StatusOr<MemberPlan> PlanMember(ClusterMemberOptions options, NodeDependen
   // It follows `configure`, because with two replicas it would stop all writes at each restart.
   if (node.hosts_kafka_topics && node.default_replication_factor >= 3)
     node.properties.emplace("min.insync.replicas", "2");
+  CompleteKafkaTopics(&options.topics, &node);
   MapSaslListener(&node);
   if (absl::Status bad = ValidateNodeOptions(node); !bad.ok()) return bad;
   if (absl::Status bad = CheckBrokerIsReachable(node); !bad.ok()) return bad;

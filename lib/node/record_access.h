@@ -46,6 +46,8 @@ class RecordAccess final : public client::LocalNode, public std::enable_shared_f
     std::function<void(absl::Status)> on_exception;
     // Auto-creates a missing topic, as the broker does for Kafka clients. Null if auto-creation is disabled.
     std::function<void(std::string topic, absl::AnyInvocable<void(absl::Status) &&> done)> create_topic;
+    // As LocalNode::AwaitsTopic. It uses nothing that the node owns.
+    std::function<bool(absl::string_view topic)> awaits_topic;
     // Creates __consumer_offsets or __transaction_state. Calls `done` when the attempt has ended, even if it failed.
     std::function<void(absl::string_view name, Task done)> create_internal_topic;
   };
@@ -67,6 +69,7 @@ class RecordAccess final : public client::LocalNode, public std::enable_shared_f
   uint64_t DrawSeed() override;
   [[nodiscard]] NodeId id() const override { return parts_.self; }
   [[nodiscard]] bool auto_creates_topics() const override { return parts_.create_topic != nullptr; }
+  [[nodiscard]] bool AwaitsTopic(absl::string_view name) const override { return parts_.awaits_topic(name); }
   std::optional<client::NodeView> View() override;
   std::optional<Instant> Now() override;
   Clock& clock() override { return *parts_.clock; }

@@ -335,6 +335,64 @@ TEST_CASE("No Kafka topic takes the name of a declared topic that awaits its ins
   CHECK(CreateOn(member->node(), {.name = "orders"}) == absl::OkStatus());
 }
 
+DeclaredTopic DeclaredOrders(int16_t replicas) {
+  return {.name = "orders",
+          .partitions = 6,
+          .replicas = replicas,
+          .kind = TopicKind::kRecords,
+          .configs = {{"retention.ms", "-1"}}};
+}
+
+TEST_CASE("A declared Kafka topic gets its settings, however early a record comes", "[embedding][declared]") {
+  const Shop shop;
+  const bool auto_creates = GENERATE(true, false);
+  const auto open = [&](int id) {
+    ClusterMemberOptions options = shop.Options(id);
+    options.topics = {DeclaredOrders(2)};
+    options.configure = [auto_creates](NodeOptions& node) { node.broker.auto_create_topics = auto_creates; };
+    return ClusterMember::Open(std::move(options)).value();
+  };
+  const auto first = open(1);
+  REQUIRE(first->node()->WaitUntilBrokerRunning(kLongWait) == absl::OkStatus());
+  const auto early = Producer::Create(first->node(), {}).value();
+  std::atomic<bool> is_stored = false;
+  early->Send({.topic = "orders", .value = "early"}, [&](const auto& result) { is_stored = result.ok(); });
+  const auto impatient = Producer::Create(first->node(), {.delivery_timeout = absl::Milliseconds(300)}).value();
+  const auto late =
+      Await<absl::StatusOr<RecordPosition>>([&](auto done) { impatient->Send({.topic = "orders"}, std::move(done)); });
+  CHECK_THAT(late.status().ToString(), Contains("it is declared"));
+
+  const auto second = open(2);
+  REQUIRE(first->WaitUntilReady(kLongWait) == absl::OkStatus());
+  REQUIRE(early->Flush(kLongWait) == absl::OkStatus());
+  CHECK(is_stored);
+  const MetadataImagePtr image = first->node()->image();
+  const TopicInfo orders = image->FindTopic("orders").value();
+  CHECK(orders.partition_count == 6);
+  CHECK(image->FindPartition(orders.id, 0)->replicas.size() == 2);
+  CHECK(image->TopicConfigs(orders.id) == ConfigMap{{"retention.ms", "-1"}});
+}
+
+TEST_CASE("A declared Kafka topic may take the default replicas, and needs a broker", "[embedding][declared]") {
+  const Shop shop;
+  const auto plan = [&](DeclaredTopic topic, bool has_kafka) {
+    ClusterMemberOptions options = shop.Options(1, 3);
+    options.topics = {std::move(topic)};
+    if (!has_kafka) options.kafka.reset();
+    return node::PlanMember(std::move(options));
+  };
+  CHECK(plan(DeclaredOrders(-1), true).value().topics.at(0).replicas == 3);
+  CHECK_THAT(plan(DeclaredOrders(3), false).status().ToString(), Contains("needs the option kafka"));
+  CHECK_THAT(plan(DeclaredOrders(0), true).status().ToString(), Contains("replicas is 0"));
+  DeclaredTopic wrong = DeclaredOrders(3);
+  wrong.name = "__consumer_offsets";
+  wrong.lease = absl::Seconds(1);
+  wrong.configs["retention.ms"] = "long";
+  for (const char* words : {"underscores", "has no data_plane, lease", "retention.ms"}) {
+    CHECK_THAT(plan(wrong, true).status().ToString(), Contains(words));
+  }
+}
+
 TEST_CASE("Shutdown flushes the producers, and aborts an open transaction", "[embedding][stop]") {
   constexpr int kRecords = 200;
   const Shop shop;

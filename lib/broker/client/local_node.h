@@ -71,6 +71,8 @@ class LocalNode {
   virtual uint64_t DrawSeed() = 0;
   [[nodiscard]] virtual NodeId id() const = 0;
   [[nodiscard]] virtual bool auto_creates_topics() const = 0;
+  // Whether something else creates this topic, so that its records wait for it (config/auto_creation.h).
+  [[nodiscard]] virtual bool AwaitsTopic(absl::string_view name) const = 0;
   virtual std::optional<NodeView> View() = 0;
   virtual std::optional<Instant> Now() = 0;
   // clock() returns the node's clock, and image() returns the current metadata. Both are cheaper than View, so a client

@@ -391,6 +391,10 @@ absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& to
                          : std::string("the node didn't join its cluster in time"));
   }
   if (!knows_cluster) return absl::OkStatus();
+  if (!info.has_value() && node_->AwaitsTopic(topic)) {
+    queue->last_cause = "it is declared, or in quorate.auto.create.topics.excluded, and so isn't created automatically";
+    return absl::OkStatus();
+  }
   if (!queue->unknown_until.has_value()) {
     const bool creates = create != nullptr && node_->auto_creates_topics();
     if (creates) *create = true;

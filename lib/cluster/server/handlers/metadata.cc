@@ -4,6 +4,7 @@
 #include "wire/messages/metadata.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 #include "cluster/server/handlers/backend.h"
 #include "cluster/server/handlers/listener_view.h"
 #include "cluster/server/ruling.h"
+#include "config/auto_creation.h"
 #include "config/option_fields.h"
 #include "controller/topics.h"
 #include "metadata/hosting.h"
@@ -297,35 +299,35 @@ void Authorize(Ruling<wire::MetadataRequest>& r) {
 }  // namespace
 
 void ServeMetadata(const Backend& backend, ApiTable* table) {
-  table->Serve<MetadataRequest>(
-      {.needs = Authorize}, [backend](const Call& call, MetadataRequest request, Reply<MetadataResponse> reply) {
-        const MetadataImagePtr image = backend.requests->Image();
-        PreferTopicIds(call.version(), &request);
-        DropRepeated(&request);
-        if (backend.redirects_clients() && LeadsReplaceably(backend, *image, request))
-          return std::move(reply).Close(kRedirected);
-        std::vector<std::string> missing = TopicsToCreate(backend, *image, request);
-        // The client asks one of the listed brokers next.
-        if (HostsNoRecords(*image, backend.self) && KeepsToRecordHosts(*image, call, request)) missing.clear();
-        std::erase_if(missing, [&](const std::string& name) { return !Allows(call.context.topic_filter, name); });
-        if (missing.empty()) return std::move(reply)(MakeResponse(backend, *image, call, request));
-        std::string example = missing.front();
-        auto create = [backend, image, &call, request = std::move(request), missing = std::move(missing),
-                       reply = std::move(reply)](const Backend* creator) mutable {
-          if (creator == nullptr || !creator->auto_create_topics)
-            return std::move(reply)(MakeResponse(backend, *image, call, request));
-          RefusedTopics excess = TakeExcess(*creator, *image, &missing);
-          if (missing.empty())
-            return std::move(reply)(WithRefusals(MakeResponse(backend, *image, call, request), excess));
-          CreateTopicsAndThen(backend, call, AutoCreation(PropertiesOf(*creator), std::move(missing)),
-                              [backend, &call, request = std::move(request), excess = std::move(excess),
-                               reply = std::move(reply)](const MetadataImage& now, RefusedTopics refused) mutable {
-                                excess.merge(refused);
-                                std::move(reply)(WithRefusals(MakeResponse(backend, now, call, request), excess));
-                              });
-        };
-        WithCreationSettings(backend, std::move(example), std::move(create));
-      });
+  table->Serve<MetadataRequest>({.needs = Authorize}, [backend](const Call& call, MetadataRequest request,
+                                                                Reply<MetadataResponse> reply) {
+    const MetadataImagePtr image = backend.requests->Image();
+    PreferTopicIds(call.version(), &request);
+    DropRepeated(&request);
+    if (backend.redirects_clients() && LeadsReplaceably(backend, *image, request))
+      return std::move(reply).Close(kRedirected);
+    std::vector<std::string> missing = TopicsToCreate(backend, *image, request);
+    // The client asks one of the listed brokers next.
+    if (HostsNoRecords(*image, backend.self) && KeepsToRecordHosts(*image, call, request)) missing.clear();
+    std::erase_if(missing, [&](const std::string& name) { return !Allows(call.context.topic_filter, name); });
+    if (missing.empty()) return std::move(reply)(MakeResponse(backend, *image, call, request));
+    std::string example = missing.front();
+    auto create = [backend, image, &call, request = std::move(request), missing = std::move(missing),
+                   reply = std::move(reply)](const Backend* creator) mutable {
+      if (creator == nullptr || !creator->auto_create_topics)
+        return std::move(reply)(MakeResponse(backend, *image, call, request));
+      std::erase_if(missing, std::bind_front(&config::IsExcludedFromAutoCreation, std::cref(PropertiesOf(*creator))));
+      RefusedTopics excess = TakeExcess(*creator, *image, &missing);
+      if (missing.empty()) return std::move(reply)(WithRefusals(MakeResponse(backend, *image, call, request), excess));
+      CreateTopicsAndThen(backend, call, AutoCreation(PropertiesOf(*creator), std::move(missing)),
+                          [backend, &call, request = std::move(request), excess = std::move(excess),
+                           reply = std::move(reply)](const MetadataImage& now, RefusedTopics refused) mutable {
+                            excess.merge(refused);
+                            std::move(reply)(WithRefusals(MakeResponse(backend, now, call, request), excess));
+                          });
+    };
+    WithCreationSettings(backend, std::move(example), std::move(create));
+  });
 }
 
 }  // namespace quorate::kafka
