@@ -42,7 +42,8 @@ add_library(quorate_cli STATIC
   migrate/migrate_command.cc migrate/source_cluster.cc migrate/target_cluster.cc migrate/transfer_commands.cc
   records/delete_records_command.cc records/get_offsets_command.cc
   server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc
-  server/container_environment.cc server/container_mounts.cc server/node_config.cc server/systemd.cc
+  server/container_environment.cc server/container_mounts.cc server/node_config.cc server/start_topics.cc
+  server/systemd.cc
   storage/controller_endpoints.cc storage/member_commands.cc storage/release_versions.cc
   storage/storage_command.cc storage/storage_format.cc storage/storage_recovery.cc
   ${kafka_client_sources})

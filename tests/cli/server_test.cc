@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/server/container_environment.h"
 #include "cli/server/heap_trimmer.h"
+#include "cli/server/start_topics.h"
 #include "cli/server/summarizing_log.h"
 #include "cli/temp_dir.h"
 #include "quorate/metadata_directory.h"
@@ -136,6 +137,32 @@ TEST_CASE("KAFKA_ variables become configuration keys, unless they belong to the
   CHECK(variables.names.size() == 5);
   CHECK(variables.cluster_id == "abc");
   CHECK(variables.log_level == LogLevel::kWarning);
+}
+
+TEST_CASE("KAFKA_CREATE_TOPICS lists topics with their partitions, replicas and cleanup policy",
+          "[cli][start_topics]") {
+  const auto parse = [](const std::string& list, const std::string& separator = "") -> std::string {
+    const KafkaVariables variables =
+        ReadKafkaVariables({{"KAFKA_CREATE_TOPICS", list}, {"KAFKA_CREATE_TOPICS_SEPARATOR", separator}});
+    CHECK(variables.properties.empty());
+    const absl::StatusOr<std::vector<NewTopic>> topics = ParseStartTopics(variables);
+    if (!topics.ok()) return "refused";
+    std::string text;
+    for (const NewTopic& topic : *topics) {
+      text += topic.name + " " + std::to_string(topic.partitions) + " " + std::to_string(topic.replication_factor);
+      for (const auto& [key, value] : topic.configs) text.append(" ").append(key).append("=").append(value);
+      text += ";";
+    }
+    return text;
+  };
+  CHECK(parse("").empty());
+  CHECK(parse("a:6:3, b:1:1:compact,c,d::2,") == "a 6 3;b 1 1 cleanup.policy=compact;c -1 -1;d -1 2;");
+  CHECK(parse("a:1:1:compact,delete\nb:2:1\n", R"($'\n')") == "a 1 1 cleanup.policy=compact,delete;b 2 1;");
+  CHECK(parse("a:1:1 b:2:1", " ") == "a 1 1;b 2 1;");
+  for (const char* wrong :
+       {"a:0:1", "a:x", "a:1:40000", ":1:1", "a b:1:1", "a:1:1:compact:x", "a:1:1:compact,delete"}) {
+    CHECK(parse(wrong) == "refused");
+  }
 }
 
 TEST_CASE("The container image's defaults configure a single node, and add no voters to a broker-only node", "[cli]") {

@@ -20,10 +20,10 @@ namespace quorate::cli {
 namespace {
 
 // These variables don't map to a configuration key. Some matter only to the JVM or to start scripts. The rest hold the
-// cluster id and the initial controllers, which ReadKafkaVariables reads separately.
+// cluster id, the initial controllers and the topics to create, which ReadKafkaVariables reads separately.
 constexpr absl::string_view kNonConfigVariables[] = {
-    "KAFKA_CLUSTER_ID",       "KAFKA_DEBUG",  "KAFKA_HOME", "KAFKA_INITIAL_CONTROLLERS",
-    "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_VERSION"};
+    "KAFKA_CLUSTER_ID",       "KAFKA_DEBUG",   "KAFKA_HOME",          "KAFKA_INITIAL_CONTROLLERS",
+    "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_VERSION", "KAFKA_CREATE_TOPICS", "KAFKA_CREATE_TOPICS_SEPARATOR"};
 
 bool IsForScripts(absl::string_view name) {
   return absl::EndsWith(name, "_OPTS") || absl::StrContains(name, "_LOG4J_") || absl::StartsWith(name, "KAFKA_JMX_") ||
@@ -193,6 +193,12 @@ KafkaVariables ReadKafkaVariables(const Environment& written) {
   }
   variables.cluster_id = FirstSet(environment, {"CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"});
   variables.initial_controllers = FirstSet(environment, {"KAFKA_INITIAL_CONTROLLERS"});
+  variables.topics = FirstSet(environment, {"KAFKA_CREATE_TOPICS"});
+  if (const auto set = environment.find("KAFKA_CREATE_TOPICS_SEPARATOR");
+      set != environment.end() && !set->second.empty()) {
+    // Compose files name a line end as a shell does.
+    variables.topics_separator = set->second == R"($'\n')" ? "\n" : set->second;
+  }
   variables.log_level = Log4jLevel(FirstSet(environment, {"KAFKA_LOG4J_ROOT_LOGLEVEL"}));
   return variables;
 }

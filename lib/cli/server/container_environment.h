@@ -35,6 +35,8 @@ struct KafkaVariables {
   std::map<std::string, std::string> properties = {};
   std::string cluster_id = {};           // empty if not given
   std::string initial_controllers = {};  // in the syntax of `quorate storage format --initial-controllers`
+  std::string topics = {};               // KAFKA_CREATE_TOPICS (start_topics.h)
+  std::string topics_separator = ",";    // each of its characters separates two entries
   std::optional<LogLevel> log_level = {};
   bool is_for_bitnami = false;             // the listeners are set in Bitnami's spelling
   std::vector<std::string> warnings = {};  // of variables without effect

@@ -29,6 +29,7 @@
 #include "cli/server/heap_trimmer.h"
 #include "cli/server/node_config.h"
 #include "cli/server/spdlog_sink.h"
+#include "cli/server/start_topics.h"
 #include "cli/server/summarizing_log.h"
 #include "cli/server/systemd.h"
 #include "cli/storage/storage_format.h"
@@ -108,13 +109,14 @@ std::vector<Endpoint> OtherControllers(const NodeOptions& options) {
 class Server {
  public:
   Server(const ServerArgs& args, const Context& context, Signals* signals, Systemd* systemd,
-         std::shared_ptr<LogSink> log)
+         std::shared_ptr<LogSink> log, std::vector<NewTopic> topics)
       : args_(args),
         context_(context),
         signals_(signals),
         systemd_(systemd),
         summaries_(std::make_shared<SummarizingLog>(std::move(log), context.clock)),
-        log_(NewAdjustableLogSink(summaries_)) {}
+        log_(NewAdjustableLogSink(summaries_)),
+        topics_(std::move(topics)) {}
 
   int Run(NodeOptions options) {
     const Instant began = context_.clock->Now();
@@ -158,6 +160,7 @@ class Server {
         systemd_->PingWatchdog();
       }
       summaries_->Flush();
+      topics_.Advance(*node_, *log_);
       heap.Check(context_.clock->Now());
       stopping_ = signals_->Wait(std::min(systemd_->watchdog_interval(), kFlushInterval)) == Signals::Event::kStop;
     }
@@ -259,6 +262,8 @@ class Server {
       const NodeStatus status = node_->status();
       if (!status.fault.ok()) return true;
       absl::Status missing = Missing(status);
+      if (missing.ok()) topics_.Advance(*node_, *log_);
+      if (missing.ok() && !topics_.has_tried_all()) missing = absl::UnavailableError("the topics are being created");
       const absl::Duration waited = context_.clock->Now() - began;
       if (missing.ok()) {
         Say(absl::StrCat("ready after ", absl::ToInt64Milliseconds(waited), " ms: node ",
@@ -341,6 +346,7 @@ class Server {
   Systemd* const systemd_;
   const std::shared_ptr<SummarizingLog> summaries_;
   const std::shared_ptr<LogSink> log_;
+  StartTopics topics_;
   std::unique_ptr<Node> node_;
   bool is_broker_ = false;
   std::vector<Endpoint> others_;
@@ -456,6 +462,9 @@ int RunServer(const ServerArgs& args, const Context& context) {
   if (!config.ok()) return Fail(context, config.status());
   NodeOptions* const options = &config->options;
   const KafkaVariables& variables = config->variables;
+  absl::StatusOr<std::vector<NewTopic>> topics = ParseStartTopics(args.env ? variables : KafkaVariables());
+  if (!topics.ok()) return Fail(context, topics.status());
+  ExcludeFromAutoCreation(*topics, options);
   if (args.env) {
     if (absl::Status bad = PrepareFormat(variables, config->users, context, options); !bad.ok())
       return Fail(context, bad);
@@ -472,7 +481,8 @@ int RunServer(const ServerArgs& args, const Context& context) {
   Systemd systemd(environment);
   ServerArgs found = args;
   found.config = config->path;
-  return Server(found, context, signals->get(), &systemd, NewStderrLogSink(level, systemd.logs_to_journal()))
+  return Server(found, context, signals->get(), &systemd, NewStderrLogSink(level, systemd.logs_to_journal()),
+                *std::move(topics))
       .Run(std::move(*options));
 }
 
