@@ -167,6 +167,21 @@ TEST_CASE("console-consumer commits only the records that it has printed", "[clu
   CHECK_THAT(shell.Text(read), Contains("one\ntwo\n"));
 }
 
+TEST_CASE("console-consumer commits the partitions in which it has read nothing too", "[cluster][unread]") {
+  Shell shell;
+  shell.Text("topics --create --topic mail --partitions 6");
+  const std::string keyed = "console-producer --topic mail --property parse.key=true --property key.separator=:";
+  const std::string read =
+      std::string("console-consumer --topic mail --group readers --command-property partition.assignment.strategy=") +
+      GENERATE("range", "cooperative-sticky");
+  shell.Text(keyed, "a:first\n");
+  CHECK_THAT(shell.Text(read + " --from-beginning --max-messages 1"), Contains("first\n"));
+  std::string lines;
+  for (int i = 0; i < 12; ++i) lines += std::to_string(i) + ":later\n";
+  shell.Text(keyed, lines);
+  CHECK_THAT(shell.Text(read + " --max-messages 12 --timeout-ms 20000"), Contains("a total of 12 messages"));
+}
+
 TEST_CASE("console-consumer measures --timeout-ms from its last record", "[cluster]") {
   constexpr absl::Duration kTimeout = absl::Seconds(1);
   Shell shell;

@@ -21,6 +21,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "absl/types/span.h"
 #include "cli/admin/topics_text.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
@@ -45,7 +46,8 @@ struct RecordSelection {
   std::optional<int32_t> partition = {};
   int64_t offset = RD_KAFKA_OFFSET_END;  // the first offset, or one of librdkafka's logical offsets
   std::string group = {};
-  bool includes_internal = false;                 // whether `include` may match internal topics
+  bool resets = true;              // whether a group's partition without a committed offset begins at `offset`
+  bool includes_internal = false;  // whether `include` may match internal topics
   absl::Duration timeout = kKafkaTimeoutDefault;  // the time allowed to reach the cluster
 };
 
@@ -63,11 +65,15 @@ class RecordSource {
   // Marks the records that Next has returned as consumed, so that the next offset commit includes them. Call it only
   // after those records have been written to the output.
   void StoreOffsets();
+  // librdkafka's rebalance callback. It runs inside Next and the destructor.
+  static void OnRebalance(rd_kafka_t* handle, rd_kafka_resp_err_t event, rd_kafka_topic_partition_list_t* partitions,
+                          void* client);
 
  private:
   RecordSource(const Context& context, KafkaClient* client, RecordSelection selection)
       : context_(context), client_(client), selection_(std::move(selection)) {}
   absl::Status Subscribe();
+  void FindStarts(rd_kafka_topic_partition_list_t* partitions);
   absl::Status StartNewPartitions(bool first);
   absl::Status Start(const std::string& topic, int32_t partitions, bool first);
 
@@ -81,6 +87,9 @@ class RecordSource {
   const RecordSelection selection_;
   RdOwned<rd_kafka_queue_t> queue_;  // receives the records of all partitions; null if a group is used
   std::map<std::string, Topic> topics_;
+  // Where the group's partitions without a committed offset have begun. librdkafka knows a position only after a
+  // record.
+  std::map<std::pair<std::string, int32_t>, int64_t> starts_;
   Instant next_check_;
 };
 
@@ -89,11 +98,17 @@ constexpr absl::Duration kRefreshTimeout = absl::Seconds(1);
 constexpr absl::Duration kMissingTopicInterval = absl::Milliseconds(200);  // between checks for a missing topic
 constexpr absl::Duration kNewPartitionsInterval = absl::Seconds(30);       // between checks for new partitions
 constexpr absl::Duration kFailedCheckInterval = absl::Seconds(2);          // leaves time for records if checks time out
+constexpr absl::Duration kFindStartTimeout = absl::Seconds(2);  // two of them fit into StopWatcher's grace period
+
+absl::Span<rd_kafka_topic_partition_t> ElementsOf(rd_kafka_topic_partition_list_t* list) {
+  return {list->elems, static_cast<size_t>(list->cnt)};
+}
 
 absl::StatusOr<std::unique_ptr<RecordSource>> RecordSource::Open(const Context& context, KafkaClient* client,
                                                                  RecordSelection selection) {
   std::unique_ptr<RecordSource> source(new RecordSource(context, client, std::move(selection)));
   if (!source->selection_.group.empty()) {
+    client->owner = source.get();
     if (absl::Status subscribed = source->Subscribe(); !subscribed.ok()) return subscribed;
     return source;
   }
@@ -114,8 +129,51 @@ void RecordSource::StoreOffsets() {
   }
   const RdOwned<rd_kafka_topic_partition_list_t> positions(assigned);
   // If a rebalance makes these calls fail, the next owner of the partition reads a few records again.
-  if (rd_kafka_position(client_->handle(), assigned) == RD_KAFKA_RESP_ERR_NO_ERROR) {
-    rd_kafka_offsets_store(client_->handle(), assigned);
+  if (rd_kafka_position(client_->handle(), assigned) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
+  for (rd_kafka_topic_partition_t& each : ElementsOf(assigned)) {
+    const auto start = each.offset < 0 ? starts_.find({each.topic, each.partition}) : starts_.end();
+    if (start != starts_.end()) each.offset = start->second;
+  }
+  rd_kafka_offsets_store(client_->handle(), assigned);
+}
+
+void RecordSource::OnRebalance(rd_kafka_t* handle, rd_kafka_resp_err_t event,
+                               rd_kafka_topic_partition_list_t* partitions, void* client) {
+  auto* const self = static_cast<RecordSource*>(static_cast<KafkaClient*>(client)->owner);
+  const bool assigns = event == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+  for (const rd_kafka_topic_partition_t& each : ElementsOf(partitions))
+    self->starts_.erase({each.topic, each.partition});
+  if (assigns && self->selection_.resets) self->FindStarts(partitions);
+  if (absl::NullSafeStringView(rd_kafka_rebalance_protocol(handle)) != "COOPERATIVE") {
+    rd_kafka_assign(handle, assigns ? partitions : nullptr);
+    return;
+  }
+  rd_kafka_error_t* const error =
+      assigns ? rd_kafka_incremental_assign(handle, partitions) : rd_kafka_incremental_unassign(handle, partitions);
+  if (error == nullptr) return;
+  Warn(self->context_, rd_kafka_error_string(error));
+  rd_kafka_error_destroy(error);
+}
+
+// Kafka's tool commits a position for every partition, so its next run misses nothing that has arrived in between. If
+// a request here fails, librdkafka finds the start by itself, and commits only after a record.
+void RecordSource::FindStarts(rd_kafka_topic_partition_list_t* partitions) {
+  const RdOwned<rd_kafka_topic_partition_list_t> committed(rd_kafka_topic_partition_list_copy(partitions));
+  const RdOwned<rd_kafka_topic_partition_list_t> found(rd_kafka_topic_partition_list_new(0));
+  rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
+  if (partitions->cnt > 0) error = rd_kafka_committed(client_->handle(), committed.get(), Millis(kFindStartTimeout));
+  if (error != RD_KAFKA_RESP_ERR_NO_ERROR) return;
+  for (const rd_kafka_topic_partition_t& each : ElementsOf(committed.get())) {
+    if (each.err != RD_KAFKA_RESP_ERR_NO_ERROR || each.offset >= 0) continue;
+    // librdkafka's logical offsets for the beginning and the end are ListOffsets' timestamps for them.
+    rd_kafka_topic_partition_list_add(found.get(), each.topic, each.partition)->offset = selection_.offset;
+  }
+  if (found->cnt > 0) error = rd_kafka_offsets_for_times(client_->handle(), found.get(), Millis(kFindStartTimeout));
+  if (error != RD_KAFKA_RESP_ERR_NO_ERROR) return;
+  for (const rd_kafka_topic_partition_t& each : ElementsOf(found.get())) {
+    if (each.err != RD_KAFKA_RESP_ERR_NO_ERROR || each.offset < 0) continue;
+    starts_[{each.topic, each.partition}] = each.offset;
+    rd_kafka_topic_partition_list_set_offset(partitions, each.topic, each.partition, each.offset);
   }
 }
 
@@ -323,7 +381,8 @@ absl::Status ApplyProperties(const ConsumerArgs& args, const std::vector<ClientP
     if (args.from_beginning && !earliest) {
       return Bad(absl::StrCat(reset->where, ": auto.offset.reset=", reset->value, " contradicts --from-beginning"));
     }
-    if ((value == "none" || value == "error") && selection->group.empty() && args.offset.empty()) {
+    selection->resets = value != "none" && value != "error";
+    if (!selection->resets && selection->group.empty() && args.offset.empty()) {
       return Bad(absl::StrCat(reset->where, ": auto.offset.reset=", reset->value, " needs --group or --offset"));
     }
     if (earliest && args.offset.empty()) selection->offset = RD_KAFKA_OFFSET_BEGINNING;
@@ -503,7 +562,9 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   // Declare `stop` before `client`, so that `stop` is destroyed last. A signal can then still end the process if the
   // client's destructor blocks.
   std::optional<StopWatcher> stop;
-  auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, defaults);
+  auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, defaults, [&](rd_kafka_conf_t* conf) {
+    if (!selection.group.empty()) rd_kafka_conf_set_rebalance_cb(conf, &RecordSource::OnRebalance);
+  });
   if (!client.ok()) return Fail(context, client.status());
   auto source = RecordSource::Open(context, client->get(), std::move(selection));
   if (!source.ok()) return Fail(context, source.status());
