@@ -1,7 +1,7 @@
 if(NOT TARGET quorate_node)
   return()
 endif()
-add_executable(billing billing.cc)
+add_executable(billing billing.cc exactly_once.cc)
 target_link_libraries(billing PRIVATE quorate::node quorate_build_flags)
 quorate_optimize_lightly(billing)
 if(QUORATE_BUILD_TESTS)

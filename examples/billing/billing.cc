@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "exactly_once.h"
 #include "quorate/admin_client.h"
 #include "quorate/blocking.h"
 #include "quorate/consumer.h"
@@ -62,21 +63,6 @@ absl::StatusOr<std::unique_ptr<quorate::Consumer>> JoinGroup(quorate::Node* node
   return consumer;
 }
 
-// After an error, the consumer is ahead of the committed offsets, so the caller must subscribe again.
-absl::Status Bill(const quorate::Consumer::Polled& orders, quorate::Consumer& consumer, quorate::Producer& producer) {
-  absl::Status begun = quorate::Await<absl::Status>([&](auto done) { producer.BeginTransaction(std::move(done)); });
-  if (!begun.ok()) return begun;
-  quorate::TransactionOffsets offsets{.group_id = "billing", .member = consumer.CurrentMembership()};
-  for (const auto& [partition, fetched] : orders) {
-    for (const quorate::ConsumerRecord& order : fetched.records) {
-      const std::string invoice = absl::StrCat("invoice for ", order.value.value_or(""));
-      producer.Send({.topic = "invoices", .value = invoice}, nullptr);  // a failed record aborts the transaction
-    }
-    offsets.positions.emplace_back(partition, fetched.next);
-  }
-  return quorate::Await<absl::Status>([&](auto done) { producer.CommitTransaction(offsets, std::move(done)); });
-}
-
 // Passes the results of Poll to `handle` until kOrders records have arrived.
 template <typename Handle>
 absl::Status PollAll(quorate::Consumer& consumer, Handle handle) {
@@ -93,11 +79,12 @@ absl::Status PollAll(quorate::Consumer& consumer, Handle handle) {
 }
 
 absl::Status BillOrders(quorate::Node* node) {
-  auto consumer = JoinGroup(node);
-  if (!consumer.ok()) return consumer.status();
   auto producer = quorate::Producer::Create(node, {.transactional_id = "billing-1"});
   if (!producer.ok()) return producer.status();
-  return PollAll(**consumer, [&](const auto& orders) { return Bill(orders, **consumer, **producer); });
+  if (absl::Status fenced = billing::FencePredecessor(**producer); !fenced.ok()) return fenced;
+  auto consumer = JoinGroup(node);
+  if (!consumer.ok()) return consumer.status();
+  return PollAll(**consumer, [&](const auto& orders) { return billing::Bill(orders, **consumer, **producer); });
 }
 
 absl::Status PrintInvoices(quorate::Node* node) {

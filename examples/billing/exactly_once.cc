@@ -1,0 +1,35 @@
+#include "exactly_once.h"
+
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "quorate/blocking.h"
+
+namespace billing {
+
+absl::Status FencePredecessor(quorate::Producer& producer) {
+  absl::Status begun = quorate::Await<absl::Status>([&](auto done) { producer.BeginTransaction(std::move(done)); });
+  if (!begun.ok()) return begun;
+  return quorate::Await<absl::Status>([&](auto done) { producer.AbortTransaction(std::move(done)); });
+}
+
+absl::Status Bill(const quorate::Consumer::Polled& orders, quorate::Consumer& consumer, quorate::Producer& producer) {
+  absl::Status begun = quorate::Await<absl::Status>([&](auto done) { producer.BeginTransaction(std::move(done)); });
+  if (!begun.ok()) return begun;
+  quorate::TransactionOffsets offsets{.group_id = "billing", .member = consumer.CurrentMembership()};
+  for (const auto& [partition, fetched] : orders) {
+    for (const quorate::ConsumerRecord& order : fetched.records) {
+      const std::string invoice = absl::StrCat("invoice for ", order.value.value_or(""));
+      // A record that fails later aborts the transaction, so it needs no callback.
+      absl::Status sent = producer.SendOrWait({.topic = "invoices", .value = invoice}, nullptr, absl::Minutes(1));
+      if (sent.ok()) continue;
+      quorate::Await<absl::Status>([&](auto done) { producer.AbortTransaction(std::move(done)); }).IgnoreError();
+      return sent;
+    }
+    offsets.positions.emplace_back(partition, fetched.next);
+  }
+  return quorate::Await<absl::Status>([&](auto done) { producer.CommitTransaction(offsets, std::move(done)); });
+}
+
+}  // namespace billing
