@@ -161,7 +161,7 @@ void ASnapshotHasTheWholeState() {
 
   client = service.At(1);
   REQUIRE(absl::IsOutOfRange(client.Watch({}, [](const Change&) { return false; })));
-  REQUIRE(Await(service.At(1), seen, Event::kIncremented).events(0).incremented().value() == 2);
+  REQUIRE(Await(service.At(1), seen, Event::kIncremented).events().rbegin()->incremented().value() == 2);
   REQUIRE(client.List().value().locks(0).token() == token);
   REQUIRE(client.Execute(Increment("orders")).value().value() == 3);
   REQUIRE(client.Execute(Release("printer", session)).value().outcome() == Result::DONE);
