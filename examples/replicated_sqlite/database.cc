@@ -4,8 +4,8 @@
 
 namespace sql {
 
-// Your own service lists its tables here, and adds a migration for each later change. It needs no second
-// one for the rules: this program has it because its first release had only the first rules.
+// Your own service lists its tables here, and adds a migration for each later change. A new one sets
+// rules_2_from = 1. This program was released with the first rules, so the second ones begin at a later migration.
 Database::Database(const std::string& directory)
     : SqliteStateMachine({.directory = directory,
                           .migrations = {"-- The clients create their own tables.", "-- The second rules begin."},
