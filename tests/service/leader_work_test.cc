@@ -29,7 +29,7 @@ using matchers::Contains;
 
 bool Eventually(absl::FunctionRef<bool()> condition) { return testing::WaitUntil(condition, absl::Seconds(60)); }
 
-struct Tally final : StateMachine {
+struct RecordTally final : StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     for (const CommittedRecord& record : records) {
       if (record.data == "halt") return absl::InternalError("it broke");
@@ -78,7 +78,7 @@ class Workers {
   }
 
   std::vector<std::unique_ptr<QuorumMember>> members;
-  std::vector<Tally> tallies;
+  std::vector<RecordTally> tallies;
 
  private:
   testing::TempDir root_;
