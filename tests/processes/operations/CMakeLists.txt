@@ -101,6 +101,16 @@ add_test(NAME operations_rounds_restore
 set_tests_properties(operations_rounds_restore PROPERTIES LABELS cluster)
 quorate_timeout(operations_rounds_restore 600)
 
+if(TARGET quorate_sqlite)
+  add_executable(view_member view_member.cc)
+  target_link_libraries(view_member PRIVATE quorate::member quorate::sqlite quorate_build_flags)
+  quorate_optimize_lightly(view_member)
+  add_test(NAME operations_sqlite_views
+    COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/sqlite_views.py $<TARGET_FILE:view_member>)
+  set_tests_properties(operations_sqlite_views PROPERTIES LABELS cluster)
+  quorate_timeout(operations_sqlite_views 300)
+endif()
+
 if(QUORATE_BUILD_EXAMPLES AND TARGET quorate_sqlite)
   add_test(NAME operations_rounds_sqlite
     COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/sqlite_rounds.py $<TARGET_FILE:replicated_sqlite>)
