@@ -149,7 +149,8 @@ TEST_CASE("A revocation ends a RocksDB view's scans, and waits for no visitor") 
   CHECK(ReasonOf(blocked.get()) == reason);
   CHECK(visited == "a|");
   CHECK(ReasonOf(busy.get()) == reason);
-  CHECK(ReasonOf(std::move(digest)().status()) == reason);
+  const absl::Status digested = std::move(digest)().status();
+  CHECK(ReasonOf(digested) == reason);
   CHECK(MarksIn(marks->View().value()) == expected);
 }
 
@@ -188,7 +189,6 @@ TEST_CASE("Views of a member's RocksDB have each acknowledged write, beside writ
   CHECK(wrong.get() == 0);
   const RocksDbView last = take().value();
   member.reset();
-  marks.reset();
   CHECK(ReasonOf(last.Get("a").status()) == Reason::kShuttingDown);
 }
 

@@ -334,7 +334,8 @@ TEST_CASE("SQLite's digest from a view has the same bytes") {
   CHECK(Seen(replica->View().value(), "SELECT text, id FROM words('b'), boxes WHERE low < 5 ORDER BY rank") == "a b 1");
   DeferredAnswer revoked = replica->CaptureDigestForComparison().value();
   replica->RevokeDatabaseViews(absl::AbortedError("revoked"));
-  CHECK(absl::IsAborted(std::move(revoked)().status()));
+  const absl::Status digested = std::move(revoked)().status();
+  CHECK(absl::IsAborted(digested));
 }
 
 TEST_CASE("SQLite takes no digest from a view that lacks a table's module") {
@@ -391,8 +392,27 @@ TEST_CASE("Views of a member's SQLite have each acknowledged write, beside write
   CHECK(wrong == 0);
   const SqliteView last = member->Read([&] { return replica->View(); }, absl::Minutes(1)).value();
   member.reset();
-  replica.reset();
   CHECK(WhyRevoked(last) == Reason::kShuttingDown);
+}
+
+TEST_CASE("A member writes and compares beside an endless query on a reader, and its shutdown ends that") {
+  const testing::TempDir root;
+  SqlSignal signal;
+  ViewedSql replica({.directory = root / "state", .migrations = {kViewedTable}, .set_up = [&](sqlite3* db) {
+                       return signal.Register(db);
+                     }});
+  auto member = OpenSoleMember(&replica, root / "quorum");
+  const SqliteView view = member->Read([&] { return replica.View(); }, absl::Minutes(1)).value();
+  std::promise<absl::Status> ended;
+  member->node()->RunBesideApply(
+      [view]() -> absl::StatusOr<std::string> { return view.RunSql(kEndlessQuery).status(); }, absl::Minutes(10),
+      [&](const absl::StatusOr<std::string>& answer) { ended.set_value(answer.status()); });
+  REQUIRE(testing::WaitUntil([&] { return signal.calls > 0; }, absl::Minutes(1)));
+  CHECK(member->Write("INSERT INTO t VALUES (1)", {.timeout = absl::Minutes(1)}).ok());
+  const std::string digest = member->CompareReplicas(absl::Minutes(1)).value().digests.at(NodeId(1)).value();
+  CHECK(digest == member->Read([&] { return replica.Digest(); }, absl::Minutes(1)).value());
+  member.reset();
+  CHECK(ReasonOf(ended.get_future().get()) == Reason::kShuttingDown);
 }
 
 }  // namespace
