@@ -3,16 +3,9 @@
 #include "absl/strings/str_cat.h"
 
 namespace sql {
+namespace {
 
-// Your own service lists its tables here, and adds a migration for each later change. A new one sets
-// rules_2_from = 1. This program was released with the first rules, so the second ones begin at a later migration.
-Database::Database(const std::string& directory)
-    : SqliteStateMachine({.directory = directory,
-                          .migrations = {"-- The clients create their own tables.", "-- The second rules begin."},
-                          .rules_2_from = 2}) {}
-
-absl::StatusOr<std::string> Database::Query(const std::string& text) {
-  const absl::StatusOr<quorate::SqlRows> rows = RunClientSql(text);
+absl::StatusOr<std::string> Format(const absl::StatusOr<quorate::SqlRows>& rows) {
   if (absl::IsFailedPrecondition(rows.status())) return absl::StrCat("error: ", rows.status().message());
   if (!rows.ok()) return rows.status();
   std::string lines;
@@ -22,8 +15,23 @@ absl::StatusOr<std::string> Database::Query(const std::string& text) {
   return lines + "ok";
 }
 
+}  // namespace
+
+// Your own service lists its tables here, and adds a migration for each later change. A new one sets
+// rules_2_from = 1. This program was released with the first rules, so the second ones begin at a later migration.
+Database::Database(const std::string& directory)
+    : SqliteStateMachine({.directory = directory,
+                          .migrations = {"-- The clients create their own tables.", "-- The second rules begin."},
+                          .rules_2_from = 2}) {}
+
+absl::StatusOr<quorate::QueryAnswer> Database::Query(absl::string_view text) {
+  const absl::StatusOr<quorate::SqliteView> view = View();
+  if (!view.ok()) return view.status();
+  return [view = *view, text = std::string(text)] { return Format(view.RunClientSql(text)); };
+}
+
 absl::Status Database::ApplyRecord(const quorate::CommittedRecord& record) {
-  const absl::StatusOr<std::string> answer = Query(std::string(record.data));
+  const absl::StatusOr<std::string> answer = Format(RunClientSql(std::string(record.data)));
   if (answer.ok() && record.result != nullptr) *record.result = *answer;
   return answer.status();
 }

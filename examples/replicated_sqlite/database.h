@@ -7,6 +7,7 @@
 
 #include <string>
 
+#include "quorate/query_answer.h"
 #include "quorate/sqlite_state_machine.h"
 
 namespace sql {
@@ -15,9 +16,11 @@ class Database : public quorate::SqliteStateMachine {
  public:
   explicit Database(const std::string& directory);
 
-  // Answers with a line for each row and then "ok", or with "error: …". Call it on the apply thread. Outside of a
-  // record, the SQL may only read.
-  absl::StatusOr<std::string> Query(const std::string& text);
+  // Call it on the apply thread. It takes a view, and returns the function that reads it while writes go on. Like a
+  // record, that answers with a line for each row and then "ok", or with "error: …".
+  absl::StatusOr<quorate::QueryAnswer> Query(absl::string_view text);
+  // A comparison of the replicas doesn't hold up writes either.
+  absl::StatusOr<quorate::DeferredAnswer> CaptureDigestForComparison() override { return DigestFromView(); }
 
  private:
   absl::Status ApplyRecord(const quorate::CommittedRecord& record) override;

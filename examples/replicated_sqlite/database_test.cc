@@ -27,7 +27,9 @@ class Fixture : public quorate::testing::DiskStateMachineFixture {
     return absl::StrCat("INSERT INTO numbers (value) VALUES (", index, ") RETURNING id");
   }
   absl::StatusOr<std::string> Dump(quorate::DiskStateMachine& machine) override {
-    return static_cast<sql::Database&>(machine).Query("SELECT * FROM numbers ORDER BY id");
+    auto answer = static_cast<sql::Database&>(machine).Query("SELECT * FROM numbers ORDER BY id");
+    if (!answer.ok()) return answer.status();
+    return std::get<quorate::DeferredAnswer>(*std::move(answer))();
   }
 
  private:

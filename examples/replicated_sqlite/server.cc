@@ -48,7 +48,7 @@ absl::Status Serve(const std::string& members, int id, const std::string& direct
   options.disk_state_machine = &database;
   if (log_bytes.has_value()) options.quorum.snapshots.log_bytes = *log_bytes;
   options.log_sink = q::StderrLogSink();
-  options.clients = {.query = [&database](absl::string_view text) { return database.Query(std::string(text)); }};
+  options.clients = {.deferrable_query = [&database](absl::string_view text) { return database.Query(text); }};
   options.attach_rpc = [&directory](q::QuorumNode* node, q::RpcServer* server) {
     server->Handle(kLeader, [node](const q::RpcRequest&, q::RpcReply reply) { std::move(reply)(Leader(*node)); });
     server->Handle(kBackup, [node, &directory](const q::RpcRequest& call, q::RpcReply reply) {
