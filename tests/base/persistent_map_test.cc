@@ -284,7 +284,7 @@ TEST_CASE("Other threads copy, scan, write and drop copies while the original ch
   const auto scan = [&] {
     while (scans.load(std::memory_order_relaxed) < kScans) {
       std::unique_lock lock(mutex);
-      const TextMap view = std::move(offered);
+      const TextMap view = std::exchange(offered, {});
       lock.unlock();
       if (view.empty()) {
         std::this_thread::yield();
