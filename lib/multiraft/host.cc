@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/final_error.h"
+#include "base/last_copy.h"
 #include "base/random_uuid.h"
 #include "base/send_scope.h"
 #include "base/voter_check.h"
@@ -76,10 +77,11 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> OpenHostDirectory(const Host::Par
   if (*has_groups && !*has_log) {
     const absl::Status lost = storage::CheckNeverUsed(storage.files, storage::JoinPath(storage.path, kLogFolder));
     if (ReasonOf(lost) == Reason::kCorruption) return lost;
-    return MakeError(Reason::kCorruption, Outcome::kNotApplied,
-                     absl::StrCat(storage.path,
-                                  " has lost its folder log, or that folder's meta.properties. Put it back, "
-                                  "or move the whole directory away: the host then gets its groups from the others"));
+    return MakeError(
+        Reason::kCorruption, Outcome::kNotApplied,
+        absl::StrCat(
+            storage.path, " has lost its folder log, or that folder's meta.properties: put it back. ",
+            UnlessLastCopy("move the whole directory away instead, so that the host gets its groups from the others")));
   }
   storage.path = storage::JoinPath(storage.path, kLogFolder);
   const absl::Status formatted = service::FormatOrCheckDirectory(

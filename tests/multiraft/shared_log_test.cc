@@ -274,7 +274,7 @@ TEST_CASE("A host doesn't start if it can't tell what a lost segment held", "[mu
   REQUIRE(lone.files.Remove(lone.Segments().at(1)).ok());
   const absl::Status refusal = lone.Start();
   CHECK(ReasonOf(refusal) == Reason::kCorruption);
-  CHECK(absl::StrContains(refusal.message(), "Move the host's directory away"));
+  CHECK(absl::StrContains(refusal.message(), "move the host's directory away"));
 }
 
 TEST_CASE("A file without a descriptor outlasts its removal and its replacement", "[multiraft]") {

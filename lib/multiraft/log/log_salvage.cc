@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/last_copy.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
@@ -62,8 +63,9 @@ class Findings {
 absl::Status BeyondSalvage(const LogGap& gap) {
   return MakeError(Reason::kCorruption, Outcome::kNotApplied,
                    absl::StrCat("the host's log is destroyed in ", gap.where,
-                                ", and what was there is unknown. The files are kept. Move the host's directory away, "
-                                "and start the host again: it gets its groups back from the other hosts"));
+                                ", and what was there is unknown. The files are kept. ",
+                                UnlessLastCopy("move the host's directory away, and start the host again, so that it "
+                                               "gets its groups back from the other hosts")));
 }
 
 // The batches that are intact among a destroyed block's bytes. A running host reads them, and has repaired only the

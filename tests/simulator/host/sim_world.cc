@@ -183,7 +183,7 @@ void World::Start(int host) {
     sim.host = *std::move(opened);
     sim.has_rotted = false;
     sim.host->catalog().Watch([this, host](const GroupEvent& event) { OnGroupEvent(host, event); });
-  } else if (sim.has_rotted && absl::StrContains(opened.status().message(), "Move the host's directory away")) {
+  } else if (sim.has_rotted && absl::StrContains(opened.status().message(), "move the host's directory away")) {
     Count("beyond salvage");
     Wipe(host);
   } else if (!sim.has_disk_error && !sim.files->crashed()) {
