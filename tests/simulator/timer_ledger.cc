@@ -104,6 +104,7 @@ class TimerLedger::Replica final : public StateMachine {
     return in.ok() ? inner_->LoadSnapshot(records, position) : absl::DataLossError("the snapshot lacks its timers");
   }
 
+  absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override { return inner_->CaptureDigestForComparison(); }
   [[nodiscard]] bool never_blocks() const override { return inner_->never_blocks(); }
 
   [[nodiscard]] std::optional<int64_t> Earliest() const {

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "quorate/status.h"
+#include "service/member/queries.h"
 #include "simulator/remote_callers.h"
 #include "simulator/service_callers.h"
 #include "simulator/supervised_quorum.h"
@@ -57,6 +58,9 @@ class PlaceCounter final : public StateMachine {
     if (!record.ok()) return record.status();
     return absl::SimpleAtoi(record->value_or(""), &count) ? records.Next().status() : absl::DataLossError("no count");
   }
+  absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override {
+    return [view = count] { return absl::StrCat(view); };
+  }
 
   size_t count = 0;
   std::function<void(size_t place, const CommittedRecord&)> on_record;
@@ -67,6 +71,7 @@ class WritersRun {
   WritersRun(uint64_t seed, const RunOptions& options, bool coordinates)
       : coordinates_(coordinates),
         has_databases_(coordinates && seed % 2 == 0),
+        defers_(coordinates && seed % 3 == 0),
         hooks_(seed, /*buggify=*/false, options.mutant),
         scheduler_(seed * 41),
         random_(seed * 41 + 1),
@@ -131,7 +136,7 @@ class WritersRun {
       options.validate = [this](absl::string_view record) {
         return record == "bad" || Below(12) == 0 ? absl::InvalidArgumentError("bad") : absl::OkStatus();
       };
-      options.digest = [&counter] { return absl::StrCat(counter.count); };
+      if (!defers_) options.digest = [&counter] { return absl::StrCat(counter.count); };
     };
     quorum_.Start(index);
   }
@@ -208,9 +213,28 @@ class WritersRun {
   }
 
   void Read(int index) {
+    if (defers_) return ReadBesideApply(index);
     Running(index)->ReadBarrier(UpTo(3'000), [this, index, floor = seen_](const absl::StatusOr<Offset>& barrier) {
       EndRead(floor, barrier.ok() ? std::optional(counters_[index].count) : std::nullopt);
     });
+  }
+
+  void ReadBesideApply(int index) {
+    const absl::Duration timeout = DrawTimeout();
+    Clock* const clock = quorum_.At(index).machine.clock();
+    const auto ask = [this, index]() -> DeferredAnswer {
+      return [view = counters_[index].count] { return absl::StrCat(view); };
+    };
+    const auto done = [this, floor = seen_](Offset, const absl::StatusOr<std::string>& answer) {
+      if (answer.ok()) ++result_.marks["deferred answer"];
+      EndRead(floor, answer.ok() ? std::optional<size_t>(std::stoul(*answer)) : std::nullopt);
+    };
+    const auto use_node = [this, index](absl::FunctionRef<void(QuorumNode&)> use) {
+      QuorumNode* const node = quorum_.At(index).node.get();
+      if (node != nullptr) use(*node);
+      return node != nullptr;
+    };
+    service::RunQuery(*Running(index), {timeout, nullptr, ask, done, {clock, clock->Now() + timeout, use_node}});
   }
 
   void EndCalls() {
@@ -344,7 +368,17 @@ class WritersRun {
     Count(FaultKind::kAddVoter);
   }
 
+  // The next fault may meet its digests between their views and their readers.
+  void BeginComparison() {
+    QuorumNode* const node = Running(Below(all_));
+    if (node == nullptr) return;
+    node->CompareReplicas(absl::Seconds(2), [this](const absl::StatusOr<ReplicaComparison>& compared) {
+      if (compared.ok()) Require(compared->Differing().empty(), compared->ToString());
+    });
+  }
+
   void Disturb() {
+    if (defers_) BeginComparison();
     RunFor(UpTo(500));
     switch (Below(8)) {
       case 0:
@@ -442,6 +476,7 @@ class WritersRun {
 
   const bool coordinates_;
   const bool has_databases_;
+  const bool defers_;  // reads and digests run beside Apply
   RunHooks hooks_;
   Scheduler scheduler_;
   Xoshiro random_;
