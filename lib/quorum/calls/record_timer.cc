@@ -81,6 +81,12 @@ void RecordTimer::Look(Instant now) {
   if (context_.stopping) return;
   if (std::exchange(must_ask_, false)) return ask_();
   if (next_ == nullptr) return;
+  // A record without a time finds nothing due, so it would be repeated until the level rises.
+  if (context_.core->level().latest < kAnyMemberLevel) {
+    NoteFailure(Failure::kWaiting, absl::FailedPreconditionError("records have no time below quorum level 3"));
+    return AskAgainAfter(kPauseAfterTimerFailure);
+  }
+  if (failure_ == Failure::kWaiting) NoteFailure(Failure::kNone);
   // A stamp has whole milliseconds, and one below the timer's time would find nothing due.
   const absl::Duration left = next_->time - absl::FromUnixMillis(clocks_.StampMs());
   if (left <= absl::ZeroDuration()) return Write();

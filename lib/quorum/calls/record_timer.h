@@ -43,7 +43,7 @@ class RecordTimer {
   [[nodiscard]] Instant NextDeadline() const { return look_at_; }
 
  private:
-  enum class Failure : uint8_t { kNone, kAsking, kWriting };
+  enum class Failure : uint8_t { kNone, kAsking, kWriting, kWaiting };
   struct Reported {
     Epoch epoch;
     NextRecord next;
