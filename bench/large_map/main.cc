@@ -251,7 +251,7 @@ void RunBenchmark(const Flags& flags, const std::string& command) {
 int Main(int argc, char** argv) {
   Flags flags;
   testing::FlagParser parser("Measures the longest write beside snapshots, scans and a lost disk of a state in memory");
-  parser.Add("--keys", &flags.member.keys, "10 million need 8 GB of memory, and 5 GB of disk")
+  parser.Add("--keys", &flags.member.keys, "10 million need 5 GB of memory, and 4 GB of disk")
       .Range(1000, 1'000'000'000);
   parser.Add("--rounds", &flags.rounds, "of snapshots, and of scans").Range(2, 1000);
   parser.Add("--seconds", &flags.seconds, "of the writes with nothing beside them").Range(0.1, 3600.0);

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures the longest write while three members with a large state in memory take snapshots, scan and lose a disk.
 #
-#   bench/large_map/run.sh                    10 million keys; needs 8 GB of memory and 5 GB of disk
+#   bench/large_map/run.sh                    10 million keys; needs 5 GB of memory and 4 GB of disk
 #   bench/large_map/run.sh --keys 1000000
 #
 # All flags go to the program `large_map`, whose --help lists more.

@@ -105,6 +105,9 @@ struct KeyArgument<true> {
   using Type = Q;
 };
 
+template <typename Map, typename Encode>
+class MapSnapshot;
+
 }  // namespace internal
 
 // A B+ tree. Copies share their nodes, and a write first copies those on its path that are shared. The calls are those
@@ -299,6 +302,8 @@ class PersistentMap {
   }
 
  private:
+  template <typename Map, typename Encode>
+  friend class internal::MapSnapshot;
   using NodeRef = internal::Ref<Node>;
 
   static constexpr size_t kNodeMax = 32;
@@ -557,30 +562,42 @@ class PersistentMap {
   size_t size_ = 0;
 };
 
+// Lets go of each node that it has passed. The old version is so freed bit by bit, and not in one burst that contends
+// with Apply for the allocator. Writes behind the snapshot's position copy no leaf.
+template <typename Map, typename Encode>
+class internal::MapSnapshot final : public SnapshotSource {
+ public:
+  MapSnapshot(const Map& map, Encode encode) : encode_(std::move(encode)) {
+    if (map.root_) rest_.push_back(map.root_);
+  }
+
+  absl::StatusOr<std::optional<std::string>> Next() override {
+    while (!rest_.empty() && at_ == rest_.back()->entries.size()) {
+      const typename Map::NodeRef passed = std::move(rest_.back());
+      rest_.pop_back();
+      rest_.insert(rest_.end(), passed->children.rbegin(), passed->children.rend());
+      at_ = 0;
+    }
+    if (rest_.empty()) return std::nullopt;
+    const auto& entry = rest_.back()->entries[at_];
+    absl::StatusOr<std::string> record = encode_(entry.first, entry.second);
+    if (!record.ok()) return record.status();
+    ++at_;
+    return std::optional<std::string>(*std::move(record));
+  }
+
+ private:
+  std::vector<typename Map::NodeRef> rest_;  // the last comes first
+  size_t at_ = 0;                            // in that node
+  Encode encode_;
+};
+
 // A snapshot with one record for each entry of `map` as it is now, in key order. `encode(key, value)` returns a
 // std::string, or an absl::StatusOr of one. It runs on another thread while Apply goes on, so it must use nothing of
 // the state machine but its arguments.
 template <typename K, typename V, typename Less, typename Encode>
 std::unique_ptr<SnapshotSource> SnapshotOf(const PersistentMap<K, V, Less>& map, Encode encode) {
-  class Entries final : public SnapshotSource {
-   public:
-    Entries(PersistentMap<K, V, Less> entries, Encode encoder)
-        : map_(std::move(entries)), next_(map_.begin()), encode_(std::move(encoder)) {}
-
-    absl::StatusOr<std::optional<std::string>> Next() override {
-      if (next_ == map_.end()) return std::nullopt;
-      absl::StatusOr<std::string> record = encode_(next_->first, next_->second);
-      if (!record.ok()) return record.status();
-      ++next_;
-      return std::optional<std::string>(*std::move(record));
-    }
-
-   private:
-    const PersistentMap<K, V, Less> map_;
-    typename PersistentMap<K, V, Less>::const_iterator next_;
-    Encode encode_;
-  };
-  return std::make_unique<Entries>(map, std::move(encode));
+  return std::make_unique<internal::MapSnapshot<PersistentMap<K, V, Less>, Encode>>(map, std::move(encode));
 }
 
 namespace internal {
@@ -597,7 +614,6 @@ class SnapshotParts final : public SnapshotSource {
       if (part.source == nullptr) continue;
       absl::StatusOr<std::optional<std::string>> record = part.source->Next();
       if (!record.ok() || record->has_value()) return record;
-      part.source.reset();  // frees the old version of its map
     }
     return std::nullopt;
   }

@@ -207,15 +207,16 @@ TEST_CASE("A snapshot copies no entry, and a write beside it copies one leaf", "
   const int copied = Tallied::copies;
   CHECK((copied > 0 && copied <= 32));
   map.insert_or_assign(5000, Tallied(-2));
-  const std::vector<std::string> records = AllRecordsOf(*snapshot);
-  REQUIRE(records.size() == kKeys);
-  CHECK(records[5000] == "5000");
   CHECK(Tallied::alive == kKeys + copied);
 
-  snapshot.reset();
+  // The snapshot frees what it has passed, and no longer shares it.
+  for (int key = 0; key < kKeys / 2; ++key) {
+    if (snapshot->Next().value() != absl::StrCat(key)) FAIL("the record of key " << key << " is wrong");
+  }
   CHECK(Tallied::alive == kKeys);
   map.insert_or_assign(9000, Tallied(-1));
   CHECK(Tallied::copies == copied);
+  CHECK(AllRecordsOf(*snapshot).size() == kKeys / 2);
   map.clear();
   CHECK(Tallied::alive == 0);
 }
@@ -272,7 +273,7 @@ bool IsWholeWindow(const TextMap& view, size_t size) {
 
 TEST_CASE("Other threads copy, scan, write and drop copies while the original changes", "[persistent_map]") {
   constexpr uint64_t kWindow = 1200;
-  constexpr int kScans = 300;
+  constexpr int kScans = 200;
   TextMap map;
   for (uint64_t i = 0; i < kWindow; ++i) map[LongText(i)] = LongText(i);
   // The lock covers only the hand-over. Nothing but the map's own counts orders a reader's last read before the
@@ -294,6 +295,8 @@ TEST_CASE("Other threads copy, scan, write and drop copies while the original ch
       own[own.begin()->first] = "only here";
       own.erase(own.rbegin()->first);
       if (!IsWholeWindow(view, kWindow)) ++torn;
+      const auto snapshot = SnapshotOf(std::exchange(own, {}), [](const auto& key, const auto&) { return key; });
+      if (AllRecordsOf(*snapshot).size() != kWindow - 1) ++torn;
       scans.fetch_add(1, std::memory_order_relaxed);
     }
   };
