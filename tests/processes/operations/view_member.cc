@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <condition_variable>
 #include <future>
 #include <iostream>
 #include <mutex>
@@ -15,7 +16,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/time/clock.h"
 #include "quorate/log_sinks.h"
 #include "quorate/quorum_member.h"
 #include "quorate/sqlite_state_machine.h"
@@ -47,6 +47,7 @@ class ReportedDatabase final : public SqliteStateMachine {
 
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     ++records_;
+    records_.notify_all();
     return RunSql(std::string(record.data)).status();
   }
 
@@ -55,7 +56,7 @@ class ReportedDatabase final : public SqliteStateMachine {
     absl::StatusOr<DeferredAnswer> digest = DigestFromView();
     if (!digest.ok() || *digest == nullptr) return absl::InternalError("there is no view");
     return [this, goal = records_ + 10, digest = *std::move(digest)]() mutable {
-      while (records_ < goal) absl::SleepFor(absl::Milliseconds(1));
+      for (int64_t seen = records_; seen < goal; seen = records_) records_.wait(seen);
       return std::move(digest)();
     };
   }
@@ -107,7 +108,11 @@ class ViewCommands {
  private:
   absl::Status StartWriting() {
     writer_ = std::jthread([this](const std::stop_token& stop) {
-      for (; !stop.stop_requested(); absl::SleepFor(absl::Milliseconds(10))) {
+      // The pause leaves the processors to the tests that run beside this one.
+      std::mutex pause_mutex;
+      std::condition_variable_any stopped;
+      std::unique_lock<std::mutex> pause(pause_mutex);
+      while (!stopped.wait_for(pause, stop, std::chrono::milliseconds(10), [&] { return stop.stop_requested(); })) {
         const auto began = std::chrono::steady_clock::now();
         const absl::Status status = member_.Write("INSERT INTO writes VALUES (NULL)", kLongCall).status();
         const std::lock_guard<std::mutex> lock(mutex_);
