@@ -250,6 +250,7 @@ class TimedFileMachine final : public OneFileMachine {
  public:
   struct Calls {
     int ticks = 0;
+    int revocations = 0;
     std::string added_by_view = {};
   };
   TimedFileMachine(const std::string& directory, Calls* calls)
@@ -268,13 +269,14 @@ class TimedFileMachine final : public OneFileMachine {
   absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override {
     return DeferredAnswer([view = data() + calls_->added_by_view] { return view; });
   }
+  void RevokeDatabaseViews(const absl::Status& /*cause*/) override { ++calls_->revocations; }
 
  private:
   Calls* const calls_;
   absl::Time due_ = absl::InfinitePast();
 };
 
-TEST_CASE("A quorum runs a database's timers", "[testing][disk_conformance][quorum_case]") {
+TEST_CASE("A quorum runs a database's timers, and revokes its views", "[testing][disk_conformance][quorum_case]") {
   struct TimedFixture final : OneFileFixture {
     TimedFixture() : OneFileFixture(DiskFlaw::kNone) {}
     std::unique_ptr<DiskStateMachine> Make(const std::string& directory) override {
@@ -284,6 +286,7 @@ TEST_CASE("A quorum runs a database's timers", "[testing][disk_conformance][quor
   } fixture;
   CHECK(DiskStateMachineConformance().back().run(fixture).message() == "");
   CHECK(fixture.calls.ticks > 0);
+  CHECK(fixture.calls.revocations > 0);
 }
 
 TEST_CASE("The simulator runs a database's timers, and checks its captured digest", "[testing][simulator]") {
@@ -302,6 +305,7 @@ TEST_CASE("The simulator runs a database's timers, and checks its captured diges
   };
   CHECK(replay() == "");
   CHECK(calls.ticks > 0);
+  CHECK(calls.revocations > 0);
   calls.added_by_view = "?";
   CHECK_THAT(replay(), matchers::Contains("other bytes than DigestForComparison"));
 }
