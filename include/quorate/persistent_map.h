@@ -105,6 +105,36 @@ struct KeyArgument<true> {
   using Type = Q;
 };
 
+// A leaf's place for an entry that has a node of its own, and so stays where it is when its leaf changes.
+template <typename Entry>
+class StableSlot {
+ public:
+  explicit StableSlot(Entry&& entry) : box_(MakeRef<Box>(std::move(entry))) {}
+  const Entry& operator*() const { return box_->entry; }
+  const Entry* operator->() const { return &box_->entry; }
+  Entry& Mutable() { return box_.Mutable().entry; }
+
+ private:
+  struct Box : RefCounted {
+    explicit Box(Entry&& given) : entry(std::move(given)) {}
+    Entry entry;
+  };
+  Ref<Box> box_;
+};
+
+// Saves that node. Any write may then move all entries.
+template <typename Entry>
+class InlineSlot {
+ public:
+  explicit InlineSlot(Entry&& entry) : entry_(std::move(entry)) {}
+  const Entry& operator*() const { return entry_; }
+  const Entry* operator->() const { return &entry_; }
+  Entry& Mutable() { return entry_; }
+
+ private:
+  Entry entry_;
+};
+
 template <typename Map, typename Encode>
 class MapSnapshot;
 
@@ -114,12 +144,13 @@ class MapSnapshot;
 // of std::map, with these differences:
 //
 // * Iterators only read. Change a value through operator[] or FindMutable.
-// * A write invalidates the iterators, pointers and references into that copy of the map, but none into other copies.
-//   So to change a map in a loop, iterate over a copy. A write's own arguments may refer into the map.
+// * A write invalidates the iterators into that copy of the map, but none into other copies. So to change a map in a
+//   loop, iterate over a copy.
+// * References and pointers outlast writes to other keys, so `map[to] = map[from]` works. But after a write to a key,
+//   don't use what an iterator gave for that key before: the write may have gone to a new entry.
 // * Don't write through a reference or pointer after the map was copied: the copy would change too.
-// * The first write to a shared node copies up to 32 entries. Keep a large value behind a std::shared_ptr<const T>, or
-//   make it a PersistentMap itself.
-// * `Less` has no state. With the default, a map of std::string takes a string_view as a key.
+// * The first write to a shared entry copies its key and its value. Make a large collection a PersistentMap itself.
+// * `Less` has no state. With the default, a map of std::string takes a string_view as a key. Leave `Slot` alone.
 //
 // Each copy is a value of its own: threads may read, write and destroy different copies without a lock. Several may
 // read or copy the same one while none writes it. The thread that drops a node's last reference frees it, so a copy's
@@ -127,7 +158,7 @@ class MapSnapshot;
 //
 // A key above all others is inserted with one comparison, and such keys fill their nodes. LoadSnapshot so needs no
 // special call.
-template <typename K, typename V, typename Less = std::less<>>
+template <typename K, typename V, typename Less = std::less<>, template <typename> class Slot = internal::StableSlot>
 class PersistentMap {
   struct Node;
   // A number is converted first, because it may compare otherwise than the key that it becomes.
@@ -152,11 +183,11 @@ class PersistentMap {
 
     const_iterator() = default;
 
-    reference operator*() const { return leaf_->entries[at_]; }
-    pointer operator->() const { return &leaf_->entries[at_]; }
+    reference operator*() const { return *leaf_->entries[at_]; }
+    pointer operator->() const { return &*leaf_->entries[at_]; }
     // A shared leaf can't point to its neighbours, so a step to another leaf searches from the root.
     const_iterator& operator++() {
-      if (++at_ == leaf_->entries.size()) *this = Bound(root_, leaf_->entries.back().first, Side::kAbove);
+      if (++at_ == leaf_->entries.size()) *this = Bound(root_, leaf_->entries.back()->first, Side::kAbove);
       return *this;
     }
     const_iterator& operator--() {
@@ -305,6 +336,7 @@ class PersistentMap {
   template <typename Map, typename Encode>
   friend class internal::MapSnapshot;
   using NodeRef = internal::Ref<Node>;
+  using EntrySlot = Slot<value_type>;
 
   static constexpr size_t kNodeMax = 32;
   // Less than a full node, so that an insertion and an erasure in turn don't split and merge each time.
@@ -312,9 +344,9 @@ class PersistentMap {
 
   // Never empty.
   struct Node : internal::RefCounted {
-    std::vector<value_type> entries;  // of a leaf
-    std::vector<K> bounds;            // of a branch: bounds[i] is above children[i], and not above children[i + 1]
-    std::vector<NodeRef> children;    // of a branch
+    std::vector<EntrySlot> entries;  // of a leaf
+    std::vector<K> bounds;           // of a branch: bounds[i] is above children[i], and not above children[i + 1]
+    std::vector<NodeRef> children;   // of a branch
     [[nodiscard]] bool is_leaf() const { return children.empty(); }
     [[nodiscard]] size_t size() const { return entries.size() + children.size(); }
   };
@@ -338,7 +370,7 @@ class PersistentMap {
     }
 
     [[nodiscard]] bool done() const { return rest_.empty(); }
-    [[nodiscard]] const K& key() const { return rest_.back()->entries[at_].first; }
+    [[nodiscard]] const K& key() const { return rest_.back()->entries[at_]->first; }
     [[nodiscard]] bool Meets(const Cursor& other) const {
       return !done() && !other.done() && rest_.back() == other.rest_.back() && at_ == other.at_;
     }
@@ -356,7 +388,7 @@ class PersistentMap {
     }
     // Passes the entry and returns its value, unless its key is above `least`.
     const V* Take(const K& least) {
-      return done() || Less()(least, key()) ? nullptr : &rest_.back()->entries[at_++].second;
+      return done() || Less()(least, key()) ? nullptr : &rest_.back()->entries[at_++]->second;
     }
 
    private:
@@ -369,13 +401,13 @@ class PersistentMap {
   // The leaf's first entry that is not below `key`.
   template <typename Q>
   static size_t Position(const Node& leaf, const Q& key) {
-    const auto is_below = [&key](const value_type& entry) { return Less()(entry.first, key); };
+    const auto is_below = [&key](const EntrySlot& entry) { return Less()(entry->first, key); };
     return static_cast<size_t>(std::partition_point(leaf.entries.begin(), leaf.entries.end(), is_below) -
                                leaf.entries.begin());
   }
   template <typename Q>
   static bool Holds(const Node& leaf, size_t position, const Q& key) {
-    return position < leaf.entries.size() && !Less()(key, leaf.entries[position].first);
+    return position < leaf.entries.size() && !Less()(key, leaf.entries[position]->first);
   }
   // The child that holds `key` if any does.
   template <typename Q>
@@ -396,7 +428,7 @@ class PersistentMap {
   static const Node* LeafBefore(const Node* root, const Node* leaf) {
     const Node* left = root;
     for (const Node* node = root; leaf != nullptr && node != leaf;) {
-      const size_t at = ChildOf(*node, leaf->entries.front().first);
+      const size_t at = ChildOf(*node, leaf->entries.front()->first);
       if (at > 0) left = node->children[at - 1].get();
       node = node->children[at].get();
     }
@@ -420,7 +452,7 @@ class PersistentMap {
 
   // ---- Inserting ----
 
-  static V& ValueAt(const Place& place) { return place.leaf->Mutable().entries[place.at].second; }
+  static V& ValueAt(const Place& place) { return place.leaf->Mutable().entries[place.at].Mutable().second; }
   [[nodiscard]] const_iterator IteratorAt(const Place& place) const {
     return {root_.get(), place.leaf->get(), place.at};
   }
@@ -429,7 +461,7 @@ class PersistentMap {
   Place PathTo(const Q& key) {
     NodeRef* ref = &root_;
     if (!root_) return {ref, 0, false, true};
-    const bool is_last = Less()(LastLeaf(root_.get())->entries.back().first, key);
+    const bool is_last = Less()(LastLeaf(root_.get())->entries.back()->first, key);
     while (!(*ref)->is_leaf()) {
       Node& branch = ref->Mutable();
       ref = &branch.children[is_last ? branch.bounds.size() : ChildOf(branch, key)];
@@ -449,14 +481,14 @@ class PersistentMap {
   Place Insert(Place place, value_type&& entry) {
     if (!root_) {
       NodeRef leaf = internal::MakeRef<Node>();
-      leaf.Owned().entries.push_back(std::move(entry));
+      leaf.Owned().entries.emplace_back(std::move(entry));
       root_ = std::move(leaf);
     } else {
       if ((*place.leaf)->size() == kNodeMax) {
         SplitFullNodes(entry.first, place.is_last);
         place = PathTo(entry.first);
       }
-      InsertAt(place.leaf->Mutable().entries, place.at, std::move(entry));
+      InsertAt(place.leaf->Mutable().entries, place.at, EntrySlot(std::move(entry)));
     }
     ++size_;
     return place;
@@ -486,7 +518,7 @@ class PersistentMap {
     NodeRef ref = internal::MakeRef<Node>();
     Node& right = ref.Owned();
     if (left.is_leaf()) {
-      InsertAt(parent.bounds, at, K(left.entries[kept].first));
+      InsertAt(parent.bounds, at, K(left.entries[kept]->first));
       if (is_last) right.entries.reserve(kNodeMax);
       MoveTail(left.entries, kept, right.entries);
       if (!is_last) left.entries.shrink_to_fit();
@@ -579,7 +611,7 @@ class internal::MapSnapshot final : public SnapshotSource {
       at_ = 0;
     }
     if (rest_.empty()) return std::nullopt;
-    const auto& entry = rest_.back()->entries[at_];
+    const auto& entry = *rest_.back()->entries[at_];
     absl::StatusOr<std::string> record = encode_(entry.first, entry.second);
     if (!record.ok()) return record.status();
     ++at_;

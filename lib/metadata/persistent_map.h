@@ -17,7 +17,7 @@
 namespace quorate::metadata {
 
 template <typename K, typename V, typename Less = std::less<>>
-class PersistentMap : public quorate::PersistentMap<K, V, Less> {
+class PersistentMap : public quorate::PersistentMap<K, V, Less, quorate::internal::InlineSlot> {
  public:
   // Null when absent. The pointer lives until this copy is written or destroyed.
   template <typename Q>

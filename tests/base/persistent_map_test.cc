@@ -174,6 +174,28 @@ TEST_CASE("The arguments of a write may refer into the PersistentMap", "[persist
   CHECK(map.empty());
 }
 
+TEST_CASE("A reference into a PersistentMap outlasts writes to other keys", "[persistent_map]") {
+  const bool is_shared = GENERATE(false, true);
+  PersistentMap<int, std::string> map;
+  std::map<int, std::string> twin;
+  const auto transfer = [](auto& accounts, int from, int to) {
+    accounts[to] = accounts[from];
+    accounts[to + 1] = accounts.find(from)->second;
+    std::string& giver = accounts[from];
+    std::string& taker = accounts[to + 2];
+    accounts.erase(to + 1);
+    giver += '-';
+    taker = giver + '+';
+  };
+  map[0] = twin[0] = "a text that is too long to lie inside its string";
+  for (int step = 1; step < 300; ++step) {
+    const auto view = is_shared ? map : PersistentMap<int, std::string>();
+    transfer(map, -4 * (step - 1), -4 * step);
+    transfer(twin, -4 * (step - 1), -4 * step);
+  }
+  CHECK(std::ranges::equal(map, twin, [](const auto& a, const auto& b) { return a.second == b.second; }));
+}
+
 // A value without a default constructor that counts its copies and instances.
 struct Tallied {
   static inline int copies = 0;
@@ -193,7 +215,7 @@ std::vector<std::string> AllRecordsOf(SnapshotSource& source) {
   return records;
 }
 
-TEST_CASE("A snapshot copies no entry, and a write beside it copies one leaf", "[persistent_map]") {
+TEST_CASE("A snapshot copies no entry, and a write beside it copies one", "[persistent_map]") {
   constexpr int kKeys = 20'000;
   Tallied::copies = 0;
   PersistentMap<int, Tallied> map;
@@ -205,7 +227,7 @@ TEST_CASE("A snapshot copies no entry, and a write beside it copies one leaf", "
 
   map.insert_or_assign(5000, Tallied(-1));
   const int copied = Tallied::copies;
-  CHECK((copied > 0 && copied <= 32));
+  CHECK(copied == 1);
   map.insert_or_assign(5000, Tallied(-2));
   CHECK(Tallied::alive == kKeys + copied);
 
@@ -229,7 +251,7 @@ struct TalliedLess {
   }
 };
 
-// The entries of a leaf lie side by side.
+// With inline slots, the entries of a leaf lie side by side.
 template <typename Map>
 size_t LeavesOf(const Map& map) {
   size_t leaves = 0;
@@ -240,7 +262,7 @@ size_t LeavesOf(const Map& map) {
 
 TEST_CASE("Sorted keys cost one comparison each, and no order of writes leaves thin nodes", "[persistent_map]") {
   constexpr int kKeys = 20'000;
-  PersistentMap<int, int, TalliedLess> map;
+  PersistentMap<int, int, TalliedLess, internal::InlineSlot> map;
   TalliedLess::calls = 0;
   for (int key = 0; key < kKeys; ++key) map[key] = key;
   CHECK(TalliedLess::calls < kKeys * 1.1);
