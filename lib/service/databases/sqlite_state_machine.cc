@@ -208,8 +208,9 @@ absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
   if (note->empty() && *has_data) status = sqlite_->migrations.AdoptExistingData();
   if (!status.ok()) return status;
   OpenedDatabase opened = sqlite_->from_set_up;
-  if (absl::Status same = sqlite_->first_schema.CheckPragmas(); !same.ok()) {
-    if (!absl::IsFailedPrecondition(same) || MustHaveSoundSetUp(sqlite_options_)) return same;
+  const bool only_warns = !MustHaveSoundSetUp(sqlite_options_);
+  if (absl::Status same = sqlite_->first_schema.CheckPragmas(!note->empty(), only_warns); !same.ok()) {
+    if (!only_warns) return same;
     opened.warnings.emplace_back(same.message());
   }
   opened.note = note->empty() ? "" : note->front()[0];

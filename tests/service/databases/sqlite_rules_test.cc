@@ -101,33 +101,41 @@ TEST_CASE("A migration switches a pragma at its offset, for restarted members an
       CREATE VIRTUAL TABLE boxes USING rtree (id, a, b);
       CREATE TRIGGER kept AFTER DELETE ON stock BEGIN INSERT INTO history VALUES (old.item); END)";
   const std::string switching = R"(
-      INSERT INTO boxes VALUES (1, 2, 3); PRAGMA recursive_triggers = ON; PRAGMA main.case_sensitive_like('yes');
+      INSERT INTO boxes VALUES (1, 2, 3); PRAGMA recursive_triggers = ON; PRAGMA main.automatic_index('no');
       REPLACE INTO stock VALUES ('tea'); PRAGMA legacy_alter_table = 1; PRAGMA legacy_alter_table = 0)";
-  const std::string probe =
-      "DELETE FROM history;;REPLACE INTO stock VALUES ('tea');;SELECT count(*), 'a' LIKE 'A' FROM history";
+  const std::string probe = "DELETE FROM history;;REPLACE INTO stock VALUES ('tea');;SELECT count(*) FROM history";
   {
     SecondRules replica(root.path(), tables, switching);
     const std::string marked = replica.DescribeDatabaseProgram().migrations[1];
-    for (const char* failing : {"; no SQL", "; PRAGMA recursive_triggers = maybe", "; PRAGMA query_only = ON",
-                                "; CREATE INDEX i ON stock (item LIKE 't%'); PRAGMA case_sensitive_like = OFF"}) {
+    for (const char* failing : {"; no SQL", "; PRAGMA recursive_triggers = maybe", "; PRAGMA query_only = ON"}) {
       CHECK_THAT(replica.Migrate(2, marked + failing), matchers::Contains("refused"));
-      CHECK(replica.Write(probe) == "0,1");
+      CHECK(replica.Write(probe) == "0");
     }
     REQUIRE(AwaitCheckpoint(replica, early.path()).ok());
     REQUIRE(replica.Migrate(2) == "");
     CHECK(replica.Read("SELECT count(*) FROM history;;PRAGMA legacy_alter_table") == "1 0");
-    CHECK(replica.Write(probe) == "1,0");
-    CHECK(replica.View().value().RunSql("SELECT 'a' LIKE 'A'").value() == SqlRows{{0}});
+    CHECK(replica.Write(probe) == "1");
+    CHECK(replica.View().value().RunSql("SELECT count(*) FROM history").value() == SqlRows{{1}});
     CHECK_THAT(replica.Write("PRAGMA recursive_triggers = OFF"), matchers::Contains("refused"));
     REQUIRE(AwaitCheckpoint(replica, late.path()).ok());
   }
   SecondRules replica(root.path(), tables, switching);
-  CHECK(replica.Write(probe) == "1,0");
+  CHECK(replica.Write(probe) == "1");
   for (const testing::TempDir* copy : {&early, &late}) {
     REQUIRE(replica.Install(copy->path()).ok());
     REQUIRE(replica.Open().ok());
-    CHECK(replica.Write(probe) == (copy == &late ? "1,0" : "0,1"));
+    CHECK(replica.Write(probe) == (copy == &late ? "1" : "0"));
   }
+}
+
+TEST_CASE("A migration can't switch a pragma that leaves a trace, or changes how the schema is read") {
+  const testing::TempDir root;
+  const std::string text = GENERATE("PRAGMA case_sensitive_like = ON; PRAGMA case_sensitive_like = OFF",  //
+                                    "PRAGMA trusted_schema = OFF");
+  SecondRules replica(root.path(), "CREATE TABLE issues (title, labels CHECK (json_valid(labels)))", text);
+  CHECK_THAT(replica.Migrate(2), matchers::Contains("isn't allowed in a migration"));
+  CHECK(replica.Write("CREATE INDEX bugs ON issues (title) WHERE title LIKE 'bug%'") == "");
+  CHECK(replica.Write("INSERT INTO issues VALUES ('bug', '[]')") == "");
 }
 
 TEST_CASE("A migration may use a temporary table that is gone at its end") {
@@ -301,6 +309,29 @@ TEST_CASE("A database notices that set_up has changed a pragma") {
   CHECK_THAT(run(changed, 2), matchers::Contains("FAILED_PRECONDITION") && matchers::Contains("recursive_triggers"));
   CHECK(run(changed, INT32_MAX).starts_with("SQLite: SqliteOptions::set_up leaves"));
   CHECK(run(changed, 2) == "");
+}
+
+TEST_CASE("A member's wrong pragma doesn't travel in its checkpoint, and Open names the way out") {
+  const testing::TempDir root, copy;
+  const auto options = [&](const char* name, const char* pragma) {
+    return SqliteOptions{.directory = root / name, .migrations = {""}, .set_up = SetUpWith(pragma), .rules_2_from = 1};
+  };
+  const char* const wrong = GENERATE("PRAGMA recursive_triggers = ON", "PRAGMA case_sensitive_like = ON");
+  REQUIRE(SqlReplica(options("wrong", "")).Open().ok());
+  {
+    SqlReplica replica(options("wrong", wrong));
+    REQUIRE(replica.Open().status() == absl::OkStatus());
+    REQUIRE(replica.Migrate(1) == "");
+    REQUIRE(AwaitCheckpoint(replica, copy.path()).ok());
+  }
+  CHECK_THAT(SqlReplica(options("wrong", "")).Open().status().ToString(), matchers::Contains("start it empty"));
+  {
+    SqlReplica newcomer(options("right", ""));
+    REQUIRE(newcomer.Open().ok());
+    REQUIRE(newcomer.Install(copy.path()).ok());
+  }
+  CHECK(SqlReplica(options("right", "")).Open().status() == absl::OkStatus());
+  CHECK_FALSE(SqlReplica(options("right", wrong)).Open().ok());
 }
 
 TEST_CASE("SQLite's settings show what set_up has done, and nothing of the data") {

@@ -1,8 +1,11 @@
 #include "service/databases/sqlite/first_schema.h"
 
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/last_copy.h"
+#include "quorate/system.h"
 #include "service/databases/sqlite/digest.h"
 #include "service/databases/sqlite/settings.h"
 #include "service/databases/sqlite/tokens.h"
@@ -34,6 +37,24 @@ absl::Status RunSchema(sqlite3* db, const std::string& schema) {
   return status;
 }
 
+// Nullopt for a file that is missing, or that a crash has left incomplete.
+std::optional<std::string> ReadPragmasFile(const std::string& path) {
+  constexpr size_t kBytesMax = 4096;
+  const auto file = PosixFileSystem()->Open(path, OpenMode::kRead);
+  std::string line;
+  if (!file.ok() || !(*file)->ReadAt(0, kBytesMax, &line).ok() || !line.ends_with('\n')) return std::nullopt;
+  line.pop_back();
+  return line;
+}
+
+absl::Status WritePragmasFile(const std::string& path, const std::string& pragmas) {
+  const auto file = PosixFileSystem()->Open(path, OpenMode::kOpenOrCreate);
+  if (!file.ok()) return file.status();
+  absl::Status status = (*file)->Truncate(0);
+  if (status.ok()) status = (*file)->WriteAt(0, {pragmas, "\n"});
+  return status.ok() ? (*file)->Sync() : status;
+}
+
 }  // namespace
 
 absl::Status FirstSchema::SetUp() {
@@ -47,7 +68,7 @@ absl::Status FirstSchema::SetUp() {
     if (status.ok()) status = ExecSqlite(db_, "PRAGMA writable_schema = RESET");
     if (!status.ok()) return status;
   }
-  pragmas_ = SwitchablePragmasThatAreOn(db_);
+  pragmas_ = SqlPragmasThatAreOn(db_);
   const absl::StatusOr<SqlRows> used =
       QuerySqlite(db_, "SELECT 1 FROM sqlite_schema WHERE name != 'quorate_note' UNION SELECT 1 FROM quorate_note");
   if (!used.ok() || !used->empty()) return used.status();
@@ -78,24 +99,25 @@ absl::Status FirstSchema::Check() {
                    options_->directory, " began with: \"", text, "\""));
 }
 
-absl::Status FirstSchema::CheckPragmas() {
+absl::Status FirstSchema::CheckPragmas(bool has_note, bool accepts_change) {
   if (options_->migrations.empty()) return absl::OkStatus();
-  const absl::StatusOr<SqlRows> stored = QuerySqlite(db_, "SELECT note FROM quorate_note WHERE id = 3");
-  if (!stored.ok()) return stored.status();
-  should_remember_pragmas_ = stored->empty() || stored->front()[0].text() != pragmas_;
-  if (stored->empty() || !should_remember_pragmas_) return absl::OkStatus();
+  const std::string path = options_->directory + "/database.pragmas";
+  const std::optional<std::string> stored = ReadPragmasFile(path);
+  if (stored == pragmas_) return absl::OkStatus();
+  const bool is_change = has_note && stored.has_value();
+  // A member must start on a full disk too. It then goes without this guard.
+  if (!is_change || accepts_change) WritePragmasFile(path, pragmas_).IgnoreError();
+  if (!is_change) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "SQLite: SqliteOptions::set_up leaves these pragmas on: [", pragmas_, "], and the database in ",
-      options_->directory, " has run with [", stored->front()[0].text(),
-      "]. Members restart at different offsets, and would differ. Keep set_up as it was, and switch the pragma in a "
-      "migration"));
+      options_->directory, " has run with [", *stored,
+      "]. Members restart at different offsets, and would differ. If the others have run with those too, keep set_up "
+      "as it was, and switch the pragma in a migration (docs/manual/sqlite.md). If this member alone has, its state "
+      "may be wrong. ",
+      UnlessLastCopy("set its data directory and its database aside, and start it empty")));
 }
 
 absl::Status FirstSchema::Remember() {
-  if (std::exchange(should_remember_pragmas_, false)) {
-    absl::Status stored = QuerySqlite(db_, "REPLACE INTO quorate_note VALUES (3, ?)", {pragmas_}).status();
-    if (!stored.ok()) return stored;
-  }
   if (!std::exchange(should_remember_, false)) return absl::OkStatus();
   return QuerySqlite(db_, "REPLACE INTO quorate_note VALUES (2, ?)", {options_->schema}).status();
 }

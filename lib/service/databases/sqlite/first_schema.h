@@ -7,8 +7,9 @@
 // release 0.5 takes the first row for the note, and its programs see no new table. Only the apply thread uses the
 // class.
 //
-// Row 3 does the same for the pragmas of SqliteOptions::set_up, in a program with migrations. Health compares those
-// only while they differ, and after a roll every member has switched at another offset.
+// A file beside the database does the same for the pragmas of SqliteOptions::set_up, in a program with migrations.
+// Health compares those only while they differ, and after a roll every member has switched at another offset. They are
+// one member's fact, which may be a mistake, so no checkpoint carries them to another.
 #ifndef QUORATE_SERVICE_DATABASES_SQLITE_FIRST_SCHEMA_H_
 #define QUORATE_SERVICE_DATABASES_SQLITE_FIRST_SCHEMA_H_
 
@@ -27,8 +28,8 @@ class FirstSchema {
   absl::Status SetUp();
   // For each Open.
   absl::Status Check();
-  // For each Open. FailedPrecondition if set_up has changed a pragma. If the member goes on, it remembers the new ones.
-  absl::Status CheckPragmas();
+  // For each Open. FailedPrecondition if set_up has changed a pragma. With `accepts_change`, only once.
+  absl::Status CheckPragmas(bool has_note, bool accepts_change);
   // For each Commit, in its transaction.
   absl::Status Remember();
   // As OpenedDatabase::has_data.
@@ -43,7 +44,6 @@ class FirstSchema {
   bool has_just_run_ = false;
   bool should_remember_ = false;
   std::string pragmas_;  // as set_up has left them
-  bool should_remember_pragmas_ = false;
 };
 
 }  // namespace quorate::databases

@@ -82,15 +82,6 @@ void MigrationWatch::FollowPragma(const SqlPragma& pragma) {
   if (pragma.name == "foreign_keys") wants_keys_ = pragma.on.value_or(wants_keys_);
   if (!IsSwitchablePragma(pragma.name.c_str())) return;
   if (!pragma.on.has_value()) return scope_.Refuse(absl::StrCat("PRAGMA ", pragma.name, " needs ON or OFF"));
-  if (pragma.name == "case_sensitive_like") {
-    const absl::StatusOr<SqlRows> stored =
-        QuerySqlite(db_, "SELECT name, sql FROM main.sqlite_schema WHERE type IN ('table', 'index')");
-    if (!Succeeded(stored.status())) return;
-    for (const SqlRow& row : *stored) {
-      if (std::ranges::count(SqlTokens(row[1].text().c_str()), "like") == 0) continue;
-      return scope_.Refuse(absl::StrCat("PRAGMA case_sensitive_like would invalidate ", row[0].text()));
-    }
-  }
   runner_->FlushVirtualTables(scope_);  // an R-tree keeps a statement running until then
   if (scope_.verdict().ok()) scope_.fault = switches_->Set(pragma.name, *pragma.on);
 }

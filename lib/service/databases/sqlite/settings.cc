@@ -11,9 +11,11 @@
 namespace quorate::databases {
 namespace {
 
-constexpr const char* kSwitchablePragmas[] = {"automatic_index",    "case_sensitive_like", "ignore_check_constraints",
-                                              "legacy_alter_table", "recursive_triggers",  "reverse_unordered_selects",
-                                              "trusted_schema"};
+// Each is a mere flag, which SQLite reads when it prepares a statement.
+constexpr const char* kSwitchablePragmas[] = {"automatic_index", "ignore_check_constraints", "legacy_alter_table",
+                                              "recursive_triggers", "reverse_unordered_selects"};
+// These also decide which schemas SQLite can read. And the first replaces like() for good, whichever value it gets.
+constexpr const char* kFixedPragmas[] = {"case_sensitive_like", "trusted_schema"};
 
 constexpr std::pair<const char*, int> kComparedSqlLimits[] = {{"LENGTH", SQLITE_LIMIT_LENGTH},
                                                               {"SQL_LENGTH", SQLITE_LIMIT_SQL_LENGTH},
@@ -83,11 +85,13 @@ absl::Status SqlSwitches::Follow(absl::Span<const std::string> applied_migration
   return status;
 }
 
-std::string SwitchablePragmasThatAreOn(sqlite3* db) {
+std::string SqlPragmasThatAreOn(sqlite3* db) {
   std::string names;
-  for (const char* name : kSwitchablePragmas) {
+  const auto add = [&](const char* name) {
     if (SqlPragmaNumber(db, name) != 0) absl::StrAppend(&names, names.empty() ? "" : ",", name);
-  }
+  };
+  for (const char* name : kSwitchablePragmas) add(name);
+  for (const char* name : kFixedPragmas) add(name);
   return names;
 }
 
@@ -98,6 +102,7 @@ absl::StatusOr<std::map<std::string, std::string>> DescribeSqlSettings(sqlite3* 
     settings[absl::StrCat("PRAGMA ", name)] = absl::StrCat(SqlPragmaNumber(db, name));
   };
   for (const char* name : kSwitchablePragmas) add_pragma(name);
+  for (const char* name : kFixedPragmas) add_pragma(name);
   for (const char* name : {"analysis_limit", "count_changes"}) add_pragma(name);
   for (const auto& [name, limit] : kComparedSqlLimits) {
     settings[absl::StrCat("SQLITE_LIMIT_", name)] = absl::StrCat(sqlite3_limit(db, limit, -1));

@@ -39,8 +39,8 @@ class SqlSwitches {
   std::map<std::string, bool> originals_;  // of those that Set has changed
 };
 
-// Those of the pragmas that a migration can switch that are on, as "name,name".
-std::string SwitchablePragmasThatAreOn(sqlite3* db);
+// Of the pragmas that decide what a record does, those that are on, as "name,name".
+std::string SqlPragmasThatAreOn(sqlite3* db);
 // For OpenedDatabase::settings.
 absl::StatusOr<std::map<std::string, std::string>> DescribeSqlSettings(sqlite3* db);
 
