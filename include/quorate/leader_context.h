@@ -31,7 +31,7 @@ namespace quorate {
 
 class LeaderContext {
  public:
-  // Its destructor withdraws a callback of OnEnd, or waits for one that runs. So the callback may use local variables.
+  // Its destructor withdraws the callback, or waits for it if the context has ended. So that may use local variables.
   class EndCallback {
    public:
     virtual ~EndCallback() = default;

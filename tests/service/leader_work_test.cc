@@ -2,6 +2,7 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <csignal>
 #include <functional>
@@ -180,6 +181,28 @@ TEST_CASE("Each end of a member ends its leader's work", "[leader_work]") {
   CHECK(has_returned);
   CHECK(callbacks == 1);
   CHECK(runs == 1);
+}
+
+TEST_CASE("A callback of OnEnd runs, although the function returns first", "[leader_work]") {
+  const bool outlives_function = GENERATE(false, true);
+  std::atomic<int> runs = 0;
+  std::atomic<int> callbacks = 0;
+  std::array<std::unique_ptr<LeaderContext::EndCallback>, 4> kept;
+  Workers workers(3, [&](int id, LeaderContext& leader) {
+    auto on_end = leader.OnEnd([&] { ++callbacks; });
+    ++runs;
+    if (outlives_function) kept[id] = std::move(on_end);
+    if (!outlives_function) leader.Sleep(absl::InfiniteDuration());
+  });
+  for (int round = 0; round < 12; ++round) {
+    const int before = runs;
+    CHECK(Eventually([&] {
+      workers.MakeLeader(1 + round % 3);
+      return runs > before || round == 0;
+    }));
+  }
+  workers.members.clear();
+  CHECK(callbacks == runs);
 }
 
 TEST_CASE("The leader's work may destroy its member, but not shut it down", "[leader_work]") {

@@ -165,14 +165,19 @@ class LeaderWork::Context final : public LeaderContext {
     ~Registration() override {
       std::map<uint64_t, Task>::node_type withdrawn;  // the application's destructors run without the lock
       const MutexLock lock(state_->mutex);
+      // The context's end wakes the function too, which may get here before the callback has begun.
+      while (state_->callbacks_thread != std::this_thread::get_id() && IsDue()) state_->changed.Wait(state_->mutex);
       withdrawn = state_->end_callbacks.extract(id_);
-      while (state_->running_callback == id_ && state_->callbacks_thread != std::this_thread::get_id())
-        state_->changed.Wait(state_->mutex);
     }
     Registration(const Registration&) = delete;
     Registration& operator=(const Registration&) = delete;
 
    private:
+    [[nodiscard]] bool IsDue() const QUORATE_REQUIRES(state_->mutex) {
+      return state_->running_callback == id_ ||
+             (state_->end_callbacks.contains(id_) && !state_->Leads(state_->runs_in));
+    }
+
     const std::shared_ptr<State> state_;
     const uint64_t id_;
   };
@@ -253,6 +258,7 @@ void LeaderWork::State::RunEndCallbacks() {
     inside_leader_work = nullptr;
     lock.Lock();
     running_callback = 0;
+    callbacks_thread = std::thread::id();
     changed.NotifyAll();
   }
 }
@@ -289,14 +295,11 @@ void LeaderWork::State::Loop() {
     lock.Unlock();
     Run(epoch);
     lock.Lock();
-    while (Leads(epoch)) changed.Wait(mutex);
-    lock.Unlock();
-    // The work of that epoch stays undone after an exception, so the problem lasts as long.
-    WithNode([](QuorumNode& own) { own.ClearHealthProblem(kWorkFailed); });
-    lock.Lock();
   }
 }
 
+// It lasts until the context has ended, because a callback of OnEnd may outlive the function. So does the problem of an
+// exception, after which the epoch's work stays undone.
 void LeaderWork::State::Run(Epoch epoch) {
   Context context(*this, epoch);
   const auto call = [&] {
@@ -304,15 +307,15 @@ void LeaderWork::State::Run(Epoch epoch) {
     work(context);
   };
   ReportException(RunCaught("while_leading", call));
-  std::map<uint64_t, Task> withdrawn;  // those whose registrations outlive the run
   {
     const MutexLock lock(mutex);
-    withdrawn.swap(end_callbacks);
-    while (running_callback != 0) changed.Wait(mutex);
+    while (Leads(epoch) || !end_callbacks.empty() || running_callback != 0) changed.Wait(mutex);
   }
-  withdrawn.clear();
   const MutexLock ordered(reporting);
-  WithNode([](QuorumNode& own) { own.ClearHealthProblem(kWorkHangs); });
+  WithNode([](QuorumNode& own) {
+    own.ClearHealthProblem(kWorkFailed);
+    own.ClearHealthProblem(kWorkHangs);
+  });
   const MutexLock lock(mutex);
   runs_in = Epoch();
   changed.NotifyAll();
