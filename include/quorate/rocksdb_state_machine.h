@@ -87,8 +87,8 @@ class RocksDbStateMachine : public DiskStateMachine {
   // Only for ApplyRecord and LoadSnapshot. In a read, a query or a digest, they fail.
   absl::Status Put(absl::string_view key, absl::string_view value);
   absl::Status Delete(absl::string_view key);
-  // Deletes the keys from `first` up to, but without, `end`, in the family's order. It writes one range tombstone,
-  // however many they are. Reads slow down with the number of those, so use Delete for a few keys.
+  // Deletes the keys from `first` up to, but without, `end`, in the family's order. It reads and deletes up to 1,000
+  // keys singly, and writes one range tombstone for more.
   absl::Status DeleteRange(absl::string_view first, absl::string_view end);
   // The same in any column family. Its first key creates it.
   absl::Status PutIn(absl::string_view family, absl::string_view key, absl::string_view value);

@@ -8,6 +8,10 @@
 namespace quorate::rocks {
 namespace {
 
+// RocksDB splits all tombstones of a memtable at each other's ends, for the first read after each new one and at a
+// restart. So few keys are deleted singly, which bounds the number of tombstones in a memtable.
+constexpr size_t kSingleDeletionsMax = 1000;
+
 // With other options, RocksDB refuses a range only in the commit, when that is too late.
 bool TakesRangeTombstones(const rocksdb::Options& options) {
   return options.row_cache == nullptr && !options.inplace_update_support &&
@@ -49,19 +53,26 @@ rocksdb::Status Changes::Delete(Family* family, absl::string_view key) { return 
 
 rocksdb::Status Changes::DeleteRange(rocksdb::DB& db, Family* family, absl::string_view first, absl::string_view end) {
   const KeyOrder less{family->GetComparator()};
-  rocksdb::Status status;
-  if (!less(first, end)) return status;
+  if (!less(first, end)) return rocksdb::Status::OK();
   std::vector<std::string> keys;
+  size_t keys_max = kSingleDeletionsMax;
   const auto collect = [&](absl::string_view key, absl::string_view) {
     if (!less(key, end)) return false;
     if (!less(key, first)) keys.emplace_back(key);
-    return true;
+    if (keys.size() > keys_max && !TakesRangeTombstones(db.GetOptions(family))) keys_max = SIZE_MAX;
+    return keys.size() <= keys_max;
   };
-  if (TakesRangeTombstones(db.GetOptions(family))) {
-    ScanBatch(family, {std::string(first), std::string(end)}, first, /*is_backward=*/false, collect);
-    Hide(deletions_.emplace_back(Deletion{family, std::string(first), std::string(end)}));
-  } else {
-    status = Scan(db, family, {.from = first, .fills_cache = false}, collect);
+  rocksdb::Status status = Scan(db, family, {.from = first, .fills_cache = false}, collect);
+  if (status.ok() && keys.size() > keys_max) {
+    // It begins at the first key, or the tombstones of a queue would all overlap, and split into quadratically many.
+    const Deletion& deletion = deletions_.emplace_back(Deletion{family, keys.front(), std::string(end)});
+    keys.clear();
+    ScanBatch(family, {deletion.first, deletion.end}, deletion.first, /*is_backward=*/false,
+              [&](absl::string_view key, absl::string_view) {
+                keys.emplace_back(key);
+                return true;
+              });
+    Hide(deletion);
   }
   for (const std::string& key : keys) {
     if (status.ok()) status = Delete(family, key);

@@ -139,6 +139,10 @@ struct RocksDbStateMachine::State {
   absl::Status Scan(absl::string_view name, const rocks::Walk& walk, rocks::Visit visit) {
     const absl::StatusOr<rocksdb::ColumnFamilyHandle*> family = Find(name);
     if (!family.ok() || *family == nullptr) return family.status();
+    // RocksDB would fail only for some contents of its memtables, which differ between members.
+    if (walk.is_backward && folder->db->GetOptions(*family).inplace_update_support) {
+      return absl::UnimplementedError("RocksDB: a backward scan needs inplace_update_support off");
+    }
     return NoteFault(changes.Scan(*folder->db, *family, walk, visit));
   }
 

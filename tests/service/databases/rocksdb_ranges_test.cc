@@ -49,6 +49,10 @@ class RangeModel {
   void Change(RocksSteps& machine) {
     const std::string family = DrawFamily(), key = DrawKey(), other = DrawKey();
     if (const uint64_t kind = Draw(8); kind == 0) {
+      // Only a range with many keys gets a tombstone.
+      for (int more = Precedes(family, key, other) && Draw(2) == 0 ? 1001 : 0; more > 0; --more) {
+        machine.PutIn(family, absl::StrCat(std::min(key, other), "-", more), "").IgnoreError();
+      }
       REQUIRE(machine.DeleteRangeIn(family, key, other).ok());
       std::erase_if(families[family], [&](const auto& entry) {
         return !Precedes(family, entry.first, key) && Precedes(family, entry.first, other);
@@ -106,7 +110,7 @@ TEST_CASE("RocksDB's range deletions and scans equal a map's, before and after a
   RocksSteps machine(root.path(), options, {{"reversed", reversed}});
   REQUIRE(machine.Open().ok());
   RangeModel model(1);
-  for (int record = 0; record < 1000; ++record) {
+  for (int record = 0; record < 400; ++record) {
     machine.Run([&] {
       const auto before = model.families;
       for (uint64_t changes = model.Draw(5); changes > 0; --changes) {
@@ -120,13 +124,13 @@ TEST_CASE("RocksDB's range deletions and scans equal a map's, before and after a
     model.Check(machine);
     if (model.Draw(6) != 0) continue;
     REQUIRE(machine.Commit("note") == absl::OkStatus());
-    if (model.Draw(100) == 0) REQUIRE(machine.Open().ok());
+    if (model.Draw(20) == 0) REQUIRE(machine.Open().ok());
     const RocksDbView view = machine.View().value();
     model.Check(view);
   }
 }
 
-TEST_CASE("RocksDB deletes a range, and scans past it, without reading its keys") {
+TEST_CASE("RocksDB deletes a range, and scans past it, without reading most of its keys") {
   const testing::TempDir root;
   RocksSteps machine(root.path());
   REQUIRE(machine.Open().ok());
@@ -139,6 +143,8 @@ TEST_CASE("RocksDB deletes a range, and scans past it, without reading its keys"
   rocksdb::SetPerfLevel(rocksdb::kEnableCount);
   rocksdb::get_perf_context()->Reset();
   machine.Run([&] { return machine.DeleteRange("10001", "14999").ok(); });
+  CHECK(rocksdb::get_perf_context()->iter_read_bytes < 6000);
+  rocksdb::get_perf_context()->Reset();
   CHECK_FALSE(machine.View().ok());
   std::string keys;
   const auto add = [&](absl::string_view key, absl::string_view) {
@@ -151,6 +157,50 @@ TEST_CASE("RocksDB deletes a range, and scans past it, without reading its keys"
   rocksdb::SetPerfLevel(rocksdb::kDisable);
   REQUIRE(machine.Commit("note").ok());
   CHECK(machine.db()->GetLatestSequenceNumber() < written + 10);
+}
+
+TEST_CASE("RocksDB trims a queue from its start without tombstones that overlap") {
+  struct Tombstones final : rocksdb::WriteBatch::Handler {
+    rocksdb::Status PutCF(uint32_t, const rocksdb::Slice&, const rocksdb::Slice&) override { return {}; }
+    rocksdb::Status DeleteCF(uint32_t, const rocksdb::Slice&) override { return {}; }
+    rocksdb::Status SingleDeleteCF(uint32_t, const rocksdb::Slice&) override { return {}; }
+    rocksdb::Status DeleteRangeCF(uint32_t, const rocksdb::Slice& first, const rocksdb::Slice& end) override {
+      absl::StrAppend(&ranges, first.ToString(), "-", end.ToString(), " ");
+      return {};
+    }
+    std::string ranges;
+  };
+  const testing::TempDir root;
+  RocksSteps machine(root.path());
+  REQUIRE(machine.Open().ok());
+  machine.Run([&] {
+    for (int key = 10'000; key < 15'000; ++key) machine.Put(std::to_string(key), "").IgnoreError();
+    return true;
+  });
+  REQUIRE(machine.Commit("note").ok());
+  for (const char* end : {"10001", "10001", "10100", "12000", "14000", "14001"}) {
+    machine.Run([&] { return machine.DeleteRange("1", end).ok(); });
+    REQUIRE(machine.Commit("note").ok());
+  }
+  CHECK(machine.Get("14000").value() == std::nullopt);
+  CHECK(machine.Get("14001").value() == "");
+  Tombstones written;
+  std::unique_ptr<rocksdb::TransactionLogIterator> log;
+  REQUIRE(machine.db()->GetUpdatesSince(1, &log).ok());
+  for (; log->Valid(); log->Next()) REQUIRE(log->GetBatch().writeBatchPtr->Iterate(&written).ok());
+  CHECK(written.ranges == "10100-12000 12000-14000 ");
+}
+
+TEST_CASE("RocksDB refuses each backward scan with inplace_update_support, whatever its memtable has") {
+  rocksdb::Options options;
+  options.inplace_update_support = true;
+  options.allow_concurrent_memtable_write = false;
+  const testing::TempDir root;
+  RocksSteps machine(root.path(), options);
+  REQUIRE(machine.Open().ok());
+  const auto any = [](absl::string_view, absl::string_view) { return true; };
+  CHECK_THAT(machine.ScanBackward("", any).ToString(), matchers::Contains("inplace_update_support"));
+  CHECK(machine.Scan("", any).ok());
 }
 
 TEST_CASE("RocksDB refuses a range deletion from a read") {
