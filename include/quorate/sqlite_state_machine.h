@@ -59,6 +59,7 @@ struct SqliteOptions {
   // A migration that rewrites rows waits until this member's disk has so many times their size free. 0: it never waits.
   double migration_room_factor = 2;
   // View fails with kOverloaded while so many are open. Each takes two file descriptors, and a page cache.
+  // A low `ulimit -n` allows fewer (docs/manual/reads-beside-apply.md).
   int32_t views_max = 64;
   // All views are revoked when the write-ahead log has grown by so many bytes since the last moment without one.
   uint64_t view_wal_bytes_max = uint64_t{256} << 20;

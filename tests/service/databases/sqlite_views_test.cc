@@ -1,5 +1,6 @@
 // Tests SqliteView.
 #include <sqlite3.h>
+#include <sys/resource.h>
 
 #include <atomic>
 #include <filesystem>
@@ -10,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/sqlite_view.h"
 #include "quorate/status.h"
@@ -181,6 +183,26 @@ TEST_CASE("SQLite's views are bounded, and share a pool of connections") {
   replica->RevokeDatabaseViews(absl::OkStatus());
   CHECK(absl::IsCancelled(views[0].RunSql("SELECT 1").status()));
   CHECK(replica->View().ok());
+}
+
+TEST_CASE("The views of all SQLite databases leave the process most of its descriptors") {
+  const testing::TempDir root;
+  std::vector<std::unique_ptr<ViewedSql>> replicas;
+  for (const char* name : {"a", "b", "c", "d"}) replicas.push_back(OpenViewed({.directory = root / name}));
+  rlimit usual{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &usual) == 0);
+  const absl::Cleanup restore = [&] { ::setrlimit(RLIMIT_NOFILE, &usual); };
+  const rlimit low{256, usual.rlim_max};
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &low) == 0);
+  std::vector<SqliteView> views;
+  for (const auto& replica : replicas) {
+    absl::StatusOr<SqliteView> view = replica->View();
+    CHECK(view.ok());
+    for (; view.ok(); view = replica->View()) views.push_back(*view);
+    CHECK(ReasonOf(view.status()) == Reason::kOverloaded);
+    CHECK(replica->CaptureDigestForComparison().ok());
+  }
+  CHECK(views.size() == 16);
 }
 
 TEST_CASE("A revocation interrupts a SQLite view's call, and waits for none") {

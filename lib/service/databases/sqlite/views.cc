@@ -1,6 +1,9 @@
 #include "service/databases/sqlite/views.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
+#include <atomic>
 #include <iterator>
 #include <mutex>
 #include <utility>
@@ -15,6 +18,17 @@ namespace {
 
 // Queries that use up SqliteOptions::views_max don't fail a comparison.
 constexpr int64_t kSpareViewsForDigests = 4;
+
+constinit std::atomic<int64_t> sqlite_databases_of_process{0};
+
+// All views get an eighth of the descriptors. Each database has a fixed share of that, because SQLite keeps one of a
+// closed connection's two descriptors until the member's own connection closes. One sum would go to the first comers.
+int64_t ViewsThatDescriptorsAllow() {
+  constexpr rlim_t kLimitPerView = rlim_t{8} * 2;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return INT64_MAX;
+  return std::max<int64_t>(static_cast<int64_t>(limit.rlim_cur / kLimitPerView) / sqlite_databases_of_process, 1);
+}
 
 absl::Status ViewsFillLog() {
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
@@ -115,15 +129,24 @@ class SqliteReader final : public RevocableView {
 };
 
 SqliteViews::SqliteViews(const SqliteOptions* options)
-    : options_(options), pool_(std::make_shared<ReadConnectionPool>()) {}
-
-absl::StatusOr<SqliteView> SqliteViews::Take(SqliteFiles& files, int32_t applied_migrations) {
-  return TakeOneOf(options_->views_max, files, applied_migrations);
+    : options_(options), pool_(std::make_shared<ReadConnectionPool>()) {
+  ++sqlite_databases_of_process;
 }
 
-absl::StatusOr<SqliteView> SqliteViews::TakeOneOf(int64_t views_max, SqliteFiles& files, int32_t applied_migrations) {
+SqliteViews::~SqliteViews() { --sqlite_databases_of_process; }
+
+absl::StatusOr<SqliteView> SqliteViews::Take(SqliteFiles& files, int32_t applied_migrations) {
+  return TakeWithSpare(0, files, applied_migrations);
+}
+
+absl::StatusOr<SqliteView> SqliteViews::TakeWithSpare(int64_t spare, SqliteFiles& files, int32_t applied_migrations) {
   const auto open = static_cast<int64_t>(open_->size());
-  if (open >= views_max) return TooManyViews(absl::StrCat("views_max, ", options_->views_max));
+  if (open - spare >= std::max(options_->views_max, 0)) {
+    return TooManyViews(absl::StrCat("views_max, ", options_->views_max));
+  }
+  if (const int64_t allowed = ViewsThatDescriptorsAllow(); open - spare >= allowed) {
+    return TooManyViews(absl::StrCat(allowed, ", its share of this process's file descriptors (ulimit -n)"));
+  }
   // The log starts again only after a moment without views, and new ones could put that off for ever.
   if (open > 0 && awaits_write_back_) return ViewsFillLog();
   if (open == 0) {
@@ -151,8 +174,7 @@ absl::StatusOr<SqliteView> SqliteViews::TakeOneOf(int64_t views_max, SqliteFiles
 absl::StatusOr<DeferredAnswer> SqliteViews::CaptureDigest(SqliteFiles& files, int32_t applied_migrations) {
   const absl::StatusOr<std::vector<SqliteTable>> tables = ListSqliteTables(files.db());
   if (!tables.ok()) return DeferredAnswer();
-  const absl::StatusOr<SqliteView> view =
-      TakeOneOf(std::max(options_->views_max, 0) + kSpareViewsForDigests, files, applied_migrations);
+  const absl::StatusOr<SqliteView> view = TakeWithSpare(kSpareViewsForDigests, files, applied_migrations);
   if (!view.ok()) return view.status();
   // The digest passes over a virtual table that it can't read. A module or a tokenizer that the application has
   // registered outside of set_up would therefore give other bytes, and no error.

@@ -21,6 +21,9 @@ class ReadConnectionPool;
 class SqliteViews {
  public:
   explicit SqliteViews(const SqliteOptions* options);
+  ~SqliteViews();
+  SqliteViews(const SqliteViews&) = delete;
+  SqliteViews& operator=(const SqliteViews&) = delete;
 
   // These two need the member's own connection to be outside of a transaction.
   absl::StatusOr<SqliteView> Take(SqliteFiles& files, int32_t applied_migrations);
@@ -38,7 +41,7 @@ class SqliteViews {
   void Tend(SqliteFiles& files);
 
  private:
-  absl::StatusOr<SqliteView> TakeOneOf(int64_t views_max, SqliteFiles& files, int32_t applied_migrations);
+  absl::StatusOr<SqliteView> TakeWithSpare(int64_t spare, SqliteFiles& files, int32_t applied_migrations);
 
   const SqliteOptions* const options_;
   const std::shared_ptr<OpenViews> open_ = std::make_shared<OpenViews>();
