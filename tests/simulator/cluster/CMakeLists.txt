@@ -5,6 +5,7 @@ add_library(quorate_cluster_simulator STATIC
   repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
   store.cc store_backups.cc store_damage.cc store_events.cc store_instance.cc store_ledger.cc store_load.cc
   store_recoveries.cc transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc workload.cc
+  hosted_consumers.cc
   ../timer_ledger.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
@@ -35,6 +36,7 @@ cluster_simulator_test(_shares 1 2 --shares --twice)
 cluster_simulator_test(_shares_only 3..5,2949 6..14 --shares-only --moves)
 cluster_simulator_test(_sole_replica 835,2378 "" --shares-only)
 cluster_simulator_test(_moves 1 2,3 --moves --twice)
+cluster_simulator_test(_hosted 3,4 5..12 --hosted --twice)
 cluster_simulator_test(_far 1..12,785973760560 13..50 --far --twice)
 cluster_simulator_test(_workers 3..22 23..100,150,406,1005,270303000018 --workers)
 cluster_simulator_test(_workers_determinism 1,2 3..10 --workers --twice)

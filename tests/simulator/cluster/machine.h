@@ -113,6 +113,7 @@ class Machine final : private Clock, private ExecutorFactory {
   MetadataWatch::State& metadata_log() { return watch_.state(); }
   [[nodiscard]] Node* node() const { return node_.get(); }
   [[nodiscard]] Application* application() const { return application_.get(); }
+  [[nodiscard]] bool is_paused() const { return process_gate_.closed; }
   [[nodiscard]] bool drained() const { return drained_; }
   [[nodiscard]] bool halted() const { return halted_; }
   [[nodiscard]] uint64_t log_lines() const { return log_lines_; }

@@ -24,6 +24,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
   --shares            add a share group
   --shares-only       the same without the checks that follow the group's, which is quicker
   --moves             move replicas between their brokers' directories, and interrupt the moves
+  --hosted            add a group of consumers inside the brokers' processes, and end after its check
   --far               instead of faults: long and narrow links, with large writes or one slow part
   --workers           instead: ClusterMembers with flawed applications; odd seeds have Kafka's clients too
   --recoveries        instead: the cluster of --raft is recovered from intact, older and empty disks
@@ -49,6 +50,7 @@ struct Arguments {
   bool shares = false;
   bool shares_only = false;
   bool moves = false;
+  bool hosted = false;
   bool recoveries = false;
   bool far = false;
   bool workers = false;
@@ -77,6 +79,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--shares", &arguments.shares},
                                                  {"--shares-only", &arguments.shares_only},
                                                  {"--moves", &arguments.moves},
+                                                 {"--hosted", &arguments.hosted},
                                                  {"--recoveries", &arguments.recoveries},
                                                  {"--far", &arguments.far},
                                                  {"--workers", &arguments.workers},
@@ -120,7 +123,8 @@ Plan PlanOf(uint64_t seed, const Arguments& arguments) {
   if (arguments.shards_only) plan.has_kafka_clients = plan.transactions = false;
   if (arguments.shares || arguments.shares_only) AddShareGroup(&plan);
   if (arguments.moves) AddDirectoryMoves(&plan);
-  plan.ends_after_recovery = arguments.shards_only || arguments.shares_only;
+  plan.hosted = arguments.hosted;
+  plan.ends_after_recovery = arguments.shards_only || arguments.shares_only || arguments.hosted;
   return plan;
 }
 

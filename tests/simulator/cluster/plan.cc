@@ -400,14 +400,14 @@ std::string Describe(const Plan& plan) {
   }
   static constexpr std::array<absl::string_view, 4> kShapes = {"single", "combined", "dedicated", "members"};
   static constexpr std::array<absl::string_view, 3> kSetups = {"", " auto-join", " static"};
-  std::string text =
-      absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
-                   plan.transactions ? " transactions" : "", plan.shards ? " shards" : "", plan.shares ? " shares" : "",
-                   plan.moves ? " moves" : "", plan.has_databases ? " databases" : "", plan.has_timers ? " timers" : "",
-                   kSetups[static_cast<size_t>(plan.voter_setup)], plan.founding_needs_all ? " founding=all" : "",
-                   plan.supervised ? " supervised" : "", " directories=", plan.data_directories,
-                   " session=", absl::FormatDuration(plan.options.broker_session_timeout),
-                   " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
+  std::string text = absl::StrCat(
+      kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
+      plan.transactions ? " transactions" : "", plan.shards ? " shards" : "", plan.shares ? " shares" : "",
+      plan.moves ? " moves" : "", plan.hosted ? " hosted" : "", plan.has_databases ? " databases" : "",
+      plan.has_timers ? " timers" : "", kSetups[static_cast<size_t>(plan.voter_setup)],
+      plan.founding_needs_all ? " founding=all" : "", plan.supervised ? " supervised" : "",
+      " directories=", plan.data_directories, " session=", absl::FormatDuration(plan.options.broker_session_timeout),
+      " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
   for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));
   return plan.workers || plan.raft ? text : absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
 }

@@ -175,6 +175,7 @@ struct Plan {
   bool supervised = false;     // a halted node restarts within a second, even while its fault lasts
   VoterSetup voter_setup = VoterSetup::kInitialControllers;
   bool founding_needs_all = false;  // quorate.quorum.founding=all
+  bool hosted = false;              // each broker's process has a Consumer
   std::optional<Distance> distance;
 
   [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }

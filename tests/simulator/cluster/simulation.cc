@@ -15,6 +15,7 @@
 #include "simulator/cluster/fencing.h"
 #include "simulator/cluster/fleet_checks.h"
 #include "simulator/cluster/health.h"
+#include "simulator/cluster/hosted_consumers.h"
 #include "simulator/cluster/operator.h"
 #include "simulator/cluster/repairs.h"
 #include "simulator/cluster/shard_topics.h"
@@ -46,6 +47,7 @@ class Simulation {
         disasters_(&cluster_, &ledger_, &workload_, &events_, &volumes_),
         shards_(&cluster_, &ledger_, &events_),
         moves_(&cluster_, &ledger_),
+        hosted_(&cluster_),
         report_(cluster_.report()) {}
   ~Simulation() { cluster_.Stop(); }
 
@@ -65,7 +67,7 @@ class Simulation {
  private:
   void RunBrokers() {
     RunPhases({&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckShards,
-               &Simulation::CheckShares, &Simulation::CheckMoves});
+               &Simulation::CheckShares, &Simulation::CheckMoves, &Simulation::CheckHosted});
     if (cluster_.plan().ends_after_recovery) return;
     RunPhases({&Simulation::CheckVolumes, &Simulation::CheckProgress, &Simulation::CheckLastingFault,
                &Simulation::CheckDeleteRecords, &Simulation::ReadEveryReplica, &Simulation::CheckOfflineCause});
@@ -114,6 +116,7 @@ class Simulation {
     events_.CreateTopics();
     shards_.Create();
     if (cluster_.plan().shares) workload_.shares().Start();
+    if (cluster_.plan().hosted) hosted_.Start();
     workload_.set_traffic(true);
     cluster_.RunFor(absl::Seconds(1.5));
     if (cluster_.plan().transactions) {
@@ -337,6 +340,16 @@ class Simulation {
     if (Require("moves-end", kRecoveryLimit, [this] { return moves_.Finish(); })) ReadEverything();
   }
 
+  void CheckHosted() {
+    if (!cluster_.plan().hosted) return;
+    report_.Trace("PHASE hosted");
+    for (const PartitionHistory* partition : ledger_.LivePartitions()) {
+      if (partition->topic == kOffsetsTopic && !MustBeWritable(*partition)) return;
+    }
+    report_.Count("checks of hosted consumers");
+    Require("no-orphans", kRecoveryLimit, [this] { return hosted_.FindOrphan(); });
+  }
+
   void CheckProgress() {
     report_.Trace("PHASE progress");
     ReadEverything();
@@ -555,6 +568,7 @@ class Simulation {
   Disasters disasters_;
   ShardTopics shards_;
   DirectoryMoves moves_;
+  HostedConsumers hosted_;
   Report& report_;
   MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before its fault began
   // The id of the node that CheckLastingFault keeps faulty, or that ReadEveryReplica shut down last. 0 means no node.
