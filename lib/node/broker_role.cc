@@ -223,9 +223,9 @@ void BrokerRole::LeaveBecause(absl::Status cause) {
         absl::StrCat("event=broker_leaves broker=", options_.id.value(), " cause=\"", cause.message(), "\""));
   }
   if (!options_.controlled_shutdown) return parts_.halt(std::move(cause));
-  BeginControlledShutdown(
-      options_.broker_session_timeout,
-      [this, cause = std::move(cause)](const absl::Status& /*result*/) mutable { parts_.halt(std::move(cause)); });
+  // The consumers' commits might wait for the failed disk, and so delay the new leaders.
+  HandOver(options_.broker_session_timeout,
+           [this, cause = std::move(cause)](const absl::Status& /*result*/) mutable { parts_.halt(std::move(cause)); });
 }
 
 // Chooses whether IsrKeeper or KafkaPlane maintains the ISRs. Below quorate.version 1, some brokers may run a release
