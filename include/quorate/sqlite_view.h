@@ -9,7 +9,7 @@
 // database revokes it. Running calls are then interrupted, and they and all later ones fail with one of these reasons:
 //   kOverloaded    the write-ahead log has grown by SqliteOptions::view_wal_bytes_max
 //   kNotCaughtUp   another member's checkpoint replaces the database
-//   kDiskFull      the disk has reached its reserve
+//   kDiskFull      the disk has reached its reserve, or that log has taken a third of its free space
 //   kShuttingDown  the node stops, or the state machine is destroyed. A view may outlive both
 //
 // Link quorate::sqlite. Thread-safe; calls on one view take turns. ApplyRecord must not use a view.

@@ -138,6 +138,31 @@ TEST_CASE("A migration can't switch a pragma that leaves a trace, or changes how
   CHECK(replica.Write("INSERT INTO issues VALUES ('bug', '[]')") == "");
 }
 
+TEST_CASE("An R-tree's shape ignores a restart under the second rules, and an unrelated refusal under both") {
+  const int32_t from = GENERATE(2, 3);
+  const testing::TempDir root;
+  const std::string tables = R"(
+      CREATE VIRTUAL TABLE free USING rtree (id, x0, x1, y0, y1); CREATE TABLE jobs (courier NOT NULL);
+      CREATE VIRTUAL TABLE notes USING fts5 (a); INSERT INTO notes (notes, rank) VALUES ('automerge', 8))";
+  const auto shape_after = [&](const std::string& event) {
+    auto replica = std::make_unique<SecondRules>(root / event, tables, "", from);
+    REQUIRE(replica->Migrate(2) == "");
+    REQUIRE(replica->Write("WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 211) "
+                           "INSERT INTO free SELECT i, i*7919%1000, i*7919%1000, i*i%997, i*i%997 FROM n") == "");
+    if (event == "refusal") {
+      REQUIRE(replica->Write("INSERT INTO notes VALUES (1);;INSERT INTO jobs VALUES (NULL)").starts_with("refused"));
+    } else if (event == "restart") {
+      replica.reset();
+      replica = std::make_unique<SecondRules>(root / event, tables, "", from);
+    }
+    REQUIRE(replica->Write("DELETE FROM free WHERE x0 >= 700 AND x1 <= 900") == "");
+    return replica->Write("SELECT id FROM free WHERE y0 >= 400 AND y1 <= 600");
+  };
+  const std::string undisturbed = shape_after("nothing");
+  CHECK(shape_after("refusal") == undisturbed);
+  if (from == 2) CHECK(shape_after("restart") == undisturbed);
+}
+
 TEST_CASE("A migration may use a temporary table that is gone at its end") {
   const testing::TempDir root;
   // Rails changes a column so.
@@ -182,6 +207,10 @@ TEST_CASE("A migration reads only the tables whose foreign keys it can have viol
              "INSERT INTO bell VALUES (1)",
              "CREATE TRIGGER g AFTER UPDATE ON worn BEGIN REPLACE INTO roles (name) VALUES ('admin'); END;"
              "UPDATE worn SET badge = 2",
+             "CREATE TEMP TRIGGER g AFTER UPDATE ON worn BEGIN REPLACE INTO roles (name) VALUES ('admin'); END;"
+             "UPDATE worn SET badge = 2; DROP TRIGGER g",
+             "CREATE TEMP TABLE t (a); CREATE TRIGGER g AFTER INSERT ON t BEGIN "
+             "REPLACE INTO roles (name) VALUES ('admin'); END; INSERT INTO t VALUES (1); DROP TABLE t",
              "DROP TABLE roles; CREATE TABLE roles (id PRIMARY KEY)",
              "CREATE TABLE n (role REFERENCES roles ON DELETE CASCADE); INSERT INTO n VALUES (9); DROP TABLE grants;"
              "ALTER TABLE n RENAME TO grants",

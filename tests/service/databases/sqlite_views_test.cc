@@ -185,6 +185,36 @@ TEST_CASE("SQLite's views are bounded, and share a pool of connections") {
   CHECK(replica->View().ok());
 }
 
+TEST_CASE("A pooled view ranks by a full-text index's present configuration") {
+  const testing::TempDir root;
+  const auto replica = OpenViewed({.directory = root.path(), .migrations = {R"(
+      CREATE VIRTUAL TABLE docs USING fts5 (title, body);
+      INSERT INTO docs VALUES ('ant', 'x'), ('x', 'ant ant'), ('y', 'y'), ('y', 'y'), ('y', 'y'))"}});
+  const std::string search = "SELECT rowid FROM docs WHERE docs MATCH 'ant' ORDER BY rank";
+  for (const char* weights : {"10.0, 1.0", "1.0, 10.0", "10.0, 1.0"}) {
+    REQUIRE(replica->Write(absl::StrCat("INSERT INTO docs (docs, rank) VALUES ('rank', 'bm25(", weights, ")')")) == "");
+    CHECK(Seen(replica->View().value(), search) == replica->Read(search));
+  }
+}
+
+TEST_CASE("SQLite's views are revoked before their write-ahead log fills the disk, and a start frees it") {
+  const testing::TempDir root;
+  const auto replica = OpenViewed({.directory = root / "first", .view_wal_bytes_max = UINT64_MAX});
+  const SqliteView view = replica->View().value();
+  REQUIRE(replica->Write("INSERT INTO t VALUES (zeroblob(1000000))") == "");
+  CHECK(Seen(view, "SELECT count(*) FROM t") == "0");
+
+  std::filesystem::copy(root / "first", root / "crashed");
+  const auto restarted = OpenViewed({.directory = root / "crashed"});
+  CHECK(WalBytesIn(root / "crashed") < 100'000);
+  CHECK(restarted->Read("SELECT count(*) FROM t") == "1");
+
+  // A hole stands for the growth.
+  std::filesystem::resize_file(root / "first/database.sqlite-wal", std::filesystem::space(root.path()).available);
+  REQUIRE(replica->Write("INSERT INTO t VALUES (1)") == "");
+  CHECK(WhyRevoked(view) == Reason::kDiskFull);
+}
+
 TEST_CASE("The views of all SQLite databases leave the process most of its descriptors") {
   const testing::TempDir root;
   std::vector<std::unique_ptr<ViewedSql>> replicas;

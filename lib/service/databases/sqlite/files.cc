@@ -67,8 +67,9 @@ absl::Status SqliteFiles::Connect() {
   const auto refuse = [](void* may_commit) { return *static_cast<bool*>(may_commit) ? 0 : 1; };
   sqlite3_commit_hook(db(), refuse, &may_commit_);
   WatchLog();
-  // After a failed sync, the log's pages may be only in the kernel's cache, and no later sync writes them.
-  if (!is_new) WriteLogBack(SQLITE_CHECKPOINT_PASSIVE);
+  // After a failed sync, the log's pages may be only in the kernel's cache, and no later sync writes them. And a
+  // log that has filled the disk must give its space back.
+  if (!is_new) TruncateLog();
   shrink_pages_ = ShrinkStepPages(db());
   should_shrink_ = shrink_pages_ > 0 && FreePages() >= shrink_pages_;
   return failure_;

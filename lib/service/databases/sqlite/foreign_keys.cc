@@ -60,7 +60,12 @@ absl::Status AddReplacedRows(sqlite3* db, const char* statement, TableChanges* c
   const absl::StatusOr<SqlRows> definitions = QuerySqlite(
       db, "SELECT tbl_name, type = 'trigger', sql FROM main.sqlite_schema WHERE instr(lower(sql), 'replace')");
   if (!definitions.ok()) return definitions.status();
+  // Changes of temporary tables aren't noted, so any of these triggers may be involved.
+  const absl::StatusOr<SqlRows> temporary =
+      QuerySqlite(db, "SELECT sql FROM temp.sqlite_schema WHERE type = 'trigger'");
+  if (!temporary.ok()) return temporary.status();
   bool replaces_anywhere = MentionsSqlReplace(statement);
+  for (const SqlRow& trigger : *temporary) replaces_anywhere |= MentionsSqlReplace(trigger[0].text().c_str());
   for (const SqlRow& definition : *definitions) {
     const std::string table = absl::AsciiStrToLower(definition[0].text());
     const bool is_involved = written.contains(table) || changes->deleted.contains(table);

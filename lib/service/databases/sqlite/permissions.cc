@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "service/databases/sqlite/functions.h"
 #include "service/databases/sqlite/settings.h"
 #include "service/databases/sqlite/tokens.h"
@@ -91,6 +92,8 @@ void NoteTableChange(TableChanges& changes, int action, const char* first, const
 }
 
 }  // namespace
+
+bool IsNamedAsFts5Settings(const char* table) { return absl::EndsWithIgnoreCase(table, "_config"); }
 
 int AuthorizeSql(SqlScope& scope, int action, const char* first, const char* second, const char* database) {
   const bool is_migration = scope.kind == SqlKind::kMigration;

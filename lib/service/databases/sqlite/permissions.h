@@ -23,6 +23,9 @@ void CheckSqlStatement(SqlScope& scope, sqlite3_stmt* statement);
 // For a statement outside of a scope. Fails if it could change what later records do on this connection.
 absl::Status CheckKeepsConnection(const std::string& text);
 
+// The authorizer is also asked about a virtual table's inner statements, each time that it has connected anew.
+bool IsNamedAsFts5Settings(const char* table);
+
 }  // namespace quorate::databases
 
 #endif  // QUORATE_SERVICE_DATABASES_SQLITE_PERMISSIONS_H_

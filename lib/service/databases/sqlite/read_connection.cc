@@ -48,7 +48,9 @@ absl::StatusOr<std::unique_ptr<ReadConnection>> ReadConnection::Open(const Sqlit
 void ReadConnection::InstallRules() {
   const auto authorize = [](void* self, int action, const char* first, const char* second, const char* database,
                             const char*) {
-    SqlScope* const scope = static_cast<ReadConnection*>(self)->scope_;
+    auto& connection = *static_cast<ReadConnection*>(self);
+    if (action == SQLITE_READ && IsNamedAsFts5Settings(first)) connection.has_read_settings_ = true;
+    SqlScope* const scope = connection.scope_;
     return scope == nullptr ? SQLITE_OK : AuthorizeSql(*scope, action, first, second, database);
   };
   const auto tick = [](void* self) {
@@ -73,8 +75,15 @@ absl::Status ReadConnection::Begin() {
   if (absl::Status begun = ExecSqlite(db(), "BEGIN"); !begun.ok()) return begun;
   // BEGIN alone fixes nothing. This pragma reads the file, and leaves parsing the schema to the holder's thread.
   const absl::StatusOr<SqlRows> version = QuerySqlite(db(), "PRAGMA main.schema_version");
-  if (!version.ok() || std::exchange(schema_version_, *version) == *version) return version.status();
+  if (!version.ok()) return version.status();
+  const absl::StatusOr<SqlRows> data_version = QuerySqlite(db(), "PRAGMA main.data_version");
+  if (!data_version.ok()) return data_version.status();
   // SQLite checks its copy of the schema for most statements, but not for all.
+  const bool has_other_schema = std::exchange(schema_version_, *version) != *version;
+  // FTS5 notices changed settings only after a search has taken its rank from the old ones, which it then frees.
+  const bool has_other_data = std::exchange(data_version_, *data_version) != *data_version;
+  if (!has_other_schema && !(has_other_data && has_read_settings_)) return absl::OkStatus();
+  has_read_settings_ = false;
   statements_.Clear();
   return ExecSqlite(db(), "PRAGMA writable_schema = RESET");
 }

@@ -52,6 +52,8 @@ class ReadConnection {
   std::atomic<bool> is_interrupted_{false};
   bool has_met_damage_ = false;
   SqlRows schema_version_;  // at the last Begin; the first one drops what SQLite has parsed before set_up had run
+  SqlRows data_version_;
+  bool has_read_settings_ = false;  // of a full-text index, since the virtual tables were connected
   // These three describe the running call of the application.
   SqlScope* scope_ = nullptr;
   int64_t steps_ = 0;

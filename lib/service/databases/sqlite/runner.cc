@@ -25,19 +25,23 @@ void CountClientRow(SqlScope& scope, const SqlRow& row, size_t* bytes) {
 // This waits for the first scope, so that a program without migrations keeps its hooks and SQLite's functions.
 absl::Status SqlRunner::InstallRules() {
   if (has_rules_) return absl::OkStatus();
-  const auto authorize = [](void* current, int action, const char* first, const char* second, const char* database,
+  const auto authorize = [](void* self, int action, const char* first, const char* second, const char* database,
                             const char*) {
-    SqlScope* const scope = *static_cast<SqlScope**>(current);
+    auto& runner = *static_cast<SqlRunner*>(self);
+    if (action == SQLITE_INSERT && IsNamedAsFts5Settings(first)) runner.may_have_configured_ = true;
+    SqlScope* const scope = runner.scope_;
     return scope == nullptr ? SQLITE_OK : AuthorizeSql(*scope, action, first, second, database);
   };
-  // After the largest rowid, SQLite picks new ones at random, or reports a full disk.
-  const auto watch_rowid = [](void* current, int action, const char*, const char*, sqlite3_int64 rowid) {
-    SqlScope* const scope = *static_cast<SqlScope**>(current);
+  const auto watch_row = [](void* self, int action, const char*, const char* table, sqlite3_int64 rowid) {
+    auto& runner = *static_cast<SqlRunner*>(self);
+    if (absl::EndsWithIgnoreCase(table, "_node")) runner.may_have_changed_rtree_ = true;
+    // After the largest rowid, SQLite picks new ones at random, or reports a full disk.
+    SqlScope* const scope = runner.scope_;
     if (scope == nullptr || rowid != INT64_MAX || action == SQLITE_DELETE) return;
     scope->Refuse("the largest rowid is reserved");
   };
-  sqlite3_set_authorizer(db_, authorize, &scope_);
-  sqlite3_update_hook(db_, watch_rowid, &scope_);
+  sqlite3_set_authorizer(db_, authorize, this);
+  sqlite3_update_hook(db_, watch_row, this);
   sqlite3_db_config(db_, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
   absl::Status installed = functions_.Install();
   has_rules_ = installed.ok();
@@ -47,6 +51,7 @@ absl::Status SqlRunner::InstallRules() {
 void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
   scope.fault = InstallRules();
   const bool writes = scope.kind != SqlScope::Kind::kRead;
+  if (scope.has_rules_2) scope.fault.Update(ForgetChangedRtrees());
   if (writes) scope.fault.Update(ReadSchemaIfDue());
   // changes() and last_insert_rowid() begin at 0. Only a statement can set the former.
   if (writes) scope.fault.Update(RunOwn("DELETE FROM main.quorate_note WHERE id = 0"));
@@ -68,10 +73,25 @@ void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
 // A schema that SQLite has changed in memory can give other plans, and so another order of rows, than the same schema
 // after a restart. Reading it anew also disconnects the virtual tables.
 absl::Status SqlRunner::ReadSchemaIfDue() {
-  return std::exchange(must_read_schema_, false) ? ExecSqlite(db_, "PRAGMA writable_schema = RESET") : absl::OkStatus();
+  if (!std::exchange(must_read_schema_, false)) return absl::OkStatus();
+  may_have_configured_ = !has_rules_;
+  return ExecSqlite(db_, "PRAGMA writable_schema = RESET");
 }
 
+// An R-tree's connection remembers how its last insert went, even one that was rolled back. That decides where a
+// deletion moves other rows, and so their order. Each record therefore finds the R-trees as after a restart.
+absl::Status SqlRunner::ForgetChangedRtrees() {
+  if (!std::exchange(may_have_changed_rtree_, false)) return absl::OkStatus();
+  const absl::StatusOr<bool> has_any = FindsOwn(
+      "SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table' "
+      "AND (instr(lower(sql), 'rtree') OR instr(lower(sql), 'geopoly'))");
+  if (has_any.value_or(false)) ForgetSchema();
+  return has_any.status();
+}
+
+// Release 1.0 never does this, and it changes what an R-tree does next. So it must not happen without need.
 absl::Status SqlRunner::ReconnectVirtualTables() {
+  if (!may_have_configured_) return absl::OkStatus();
   const absl::StatusOr<bool> has_any =
       FindsOwn("SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table'");
   if (!has_any.ok() || !*has_any) return has_any.status();

@@ -53,12 +53,13 @@ class SqlRunner {
   void Blame(SqlScope& scope);
   // Must follow whatever may have changed the schema outside of a scope.
   void ForgetSchema();
-  // Must follow a rollback, outside of a scope. A virtual table may keep settings that the rollback has undone.
+  // Must follow a rollback, outside of a scope. A full-text index may keep settings that the rollback has undone.
   absl::Status ReconnectVirtualTables();
 
  private:
   absl::Status InstallRules();
   absl::Status ReadSchemaIfDue();
+  absl::Status ForgetChangedRtrees();
   [[nodiscard]] bool IsMistakeInScope() const;
   void ForgetStatements();
   absl::StatusOr<SqliteStatement> PrepareOne(const std::string& text);
@@ -73,6 +74,8 @@ class SqlRunner {
   SqlScope* scope_ = nullptr;
   bool has_rules_ = false;
   bool must_read_schema_ = false;
+  bool may_have_configured_ = true;  // a full-text index, since the virtual tables were connected
+  bool may_have_changed_rtree_ = false;
   ExtendedSqlCodes codes_;
   SqlFunctions functions_;
   // SQLite authorizes a statement when it is prepared, so a record can't use one that a read has left.

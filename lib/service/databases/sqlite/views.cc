@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "quorate/system.h"
 #include "service/databases/sqlite/digest.h"
 #include "service/databases/sqlite/read_connection.h"
 
@@ -34,6 +35,12 @@ absl::Status ViewsFillLog() {
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                    "SQLite: all views were revoked, because the write-ahead log has grown by view_wal_bytes_max while "
                    "some were open; try again");
+}
+
+absl::Status ViewsFillDisk() {
+  return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
+                   "SQLite: all views were revoked, because the write-ahead log has taken a third of the disk's free "
+                   "space while some were open; try again");
 }
 
 bool CanReadSqliteTable(sqlite3* db, const SqliteTable& table) {
@@ -148,11 +155,11 @@ absl::StatusOr<SqliteView> SqliteViews::TakeWithSpare(int64_t spare, SqliteFiles
     return TooManyViews(absl::StrCat(allowed, ", its share of this process's file descriptors (ulimit -n)"));
   }
   // The log starts again only after a moment without views, and new ones could put that off for ever.
-  if (open > 0 && awaits_write_back_) return ViewsFillLog();
+  if (open > 0 && !awaited_write_back_.ok()) return awaited_write_back_;
   if (open == 0) {
     files.CatchUpOnLog();
     first_log_bytes_ = files.LogBytes();
-    awaits_write_back_ = false;
+    awaited_write_back_ = absl::OkStatus();
   }
   // A connection reads the planner's statistics only once.
   if (std::exchange(pooled_migrations_, applied_migrations) != applied_migrations) pool_->CloseAll();
@@ -201,9 +208,14 @@ void SqliteViews::LimitLog(SqliteFiles& files) {
   if (open_->size() > 0) {
     const uint64_t bytes = files.LogBytes();
     first_log_bytes_ = std::min(first_log_bytes_, bytes);
-    if (bytes - first_log_bytes_ <= options_->view_wal_bytes_max) return;
-    awaits_write_back_ = true;
-    Revoke(ViewsFillLog());
+    const uint64_t grown = bytes - first_log_bytes_;
+    // Small records can write many pages between two of the node's measurements. And writing the log back can take as
+    // much room again.
+    const bool fills_disk =
+        grown > 0 && grown > PosixFileSystem()->FreeBytes(options_->directory).value_or(UINT64_MAX) / 2;
+    if (grown <= options_->view_wal_bytes_max && !fills_disk) return;
+    awaited_write_back_ = fills_disk ? ViewsFillDisk() : ViewsFillLog();
+    Revoke(awaited_write_back_);
   }
   if (open_->size() == 0) files.CatchUpOnLog();
 }

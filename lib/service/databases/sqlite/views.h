@@ -46,9 +46,9 @@ class SqliteViews {
   const SqliteOptions* const options_;
   const std::shared_ptr<OpenViews> open_ = std::make_shared<OpenViews>();
   const std::shared_ptr<ReadConnectionPool> pool_;
-  int32_t pooled_migrations_ = 0;  // the schema for which the pool's connections were opened
-  uint64_t first_log_bytes_ = 0;   // the log's smallest size since a moment without views
-  bool awaits_write_back_ = false;
+  int32_t pooled_migrations_ = 0;    // the schema for which the pool's connections were opened
+  uint64_t first_log_bytes_ = 0;     // the log's smallest size since a moment without views
+  absl::Status awaited_write_back_;  // why LimitLog has revoked the views, until such a moment
 };
 
 }  // namespace quorate::databases
