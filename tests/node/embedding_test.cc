@@ -396,7 +396,10 @@ TEST_CASE("A declared Kafka topic may take the default replicas, and needs a bro
 TEST_CASE("Shutdown flushes the producers, and aborts an open transaction", "[embedding][stop]") {
   constexpr int kRecords = 200;
   const Shop shop;
-  auto member = ClusterMember::Open(shop.Options()).value();
+  ClusterMemberOptions options = shop.Options();
+  // A hand-over would give the records time by chance.
+  options.configure = [](NodeOptions& node) { node.controlled_shutdown = false; };
+  auto member = ClusterMember::Open(std::move(options)).value();
   REQUIRE(member->WaitUntilReady(kLongWait) == absl::OkStatus());
   const auto open = Producer::Create(member->node(), {.transactional_id = "billing"}).value();
   REQUIRE(Await<absl::Status>([&](auto done) { open->BeginTransaction(std::move(done)); }) == absl::OkStatus());
