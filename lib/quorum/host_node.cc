@@ -57,8 +57,10 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       inline_(InlineExecutor::Recognize(apply_thread_.get())),
       apply_(apply_thread_.get()),
       completions_(apply_, dependencies.executors, clock_, [this](bool lasts) { ReportReadOverload(lasts); }),
-      readers_(dependencies, tenancy == nullptr ? nullptr : &tenancy->resources().readers(), &abandoned_,
-               [this](absl::string_view what, absl::FunctionRef<void()> call) { CallHost(what, call); }),
+      readers_(
+          dependencies, tenancy == nullptr ? nullptr : &tenancy->resources().readers(), &abandoned_,
+          [this](absl::string_view what, absl::FunctionRef<void()> call) { CallHost(what, call); },
+          [this]() -> ProblemList& { return engine_->problems(); }),
       digests_({state_machine_, options.digest, &host_, &abandoned_, &readers_}),
       backups_(options, dependencies),
       restore_(options.cluster_id, dependencies.snapshots.get(), dependencies.disk_state_machine != nullptr),
@@ -609,7 +611,7 @@ void HostNode::AskForScheduledRecord(bool is_awaited) {
   };
   const auto name = [] { return std::string("the state machine's NextScheduledRecord"); };
   if (absl::Status asked = host_.Run(name, ask, Reason::kRefused); !asked.ok()) next = std::move(asked);
-  timer.Report(epoch, std::move(next), is_awaited);
+  timer.Report(epoch, std::move(next), applier_.append_time_ms(), is_awaited);
 }
 
 // All of Deliver counts as the host's code, because Deliver destroys a watcher that has removed itself.

@@ -1,6 +1,7 @@
 // The pool of readers and its node, on real threads. deferred_answers_test.cc has whole quorums in virtual time.
 #include "quorum/readers/reader_pool.h"
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 #include <future>
@@ -112,6 +113,28 @@ TEST_CASE_METHOD(SharedPool, "A job ends at its deadline while every reader is s
   CHECK(Answer(tenant).get().ok());
 }
 
+TEST_CASE_METHOD(SharedPool, "Once a job has missed its deadline, the newest goes first, until none waits",
+                 "[readers]") {
+  ReaderPool::Tenant& tenant = NewTenant();
+  std::promise<void> go;
+  pool.Run(tenant, {[may_go = go.get_future()] { return may_go.wait(), ""; }, endings.emplace_back().Callback()});
+  for (size_t i = 1; i < kReadersOfTenantMax; ++i) Block(tenant);
+  CHECK(Soon([this] { return begun == kReadersOfTenantMax - 1; }));
+  std::string order;  // one reader is free for these
+  for (const char name : {'a', 'b', 'c'})
+    pool.Run(tenant, {[&order, name] { return order += name; }, endings.emplace_back().Callback()});
+  const std::shared_future<Reply> first = endings[endings.size() - 3].reply;
+  const std::shared_future<Reply> last = endings.back().reply;
+  const bool misses = GENERATE(false, true);
+  if (misses) Block(tenant, absl::Milliseconds(1)).wait();
+  CHECK(pool.TroubleOf(tenant).is_overloaded == misses);
+  go.set_value();
+  first.wait();
+  last.wait();
+  CHECK(order == (misses ? "cba" : "abc"));
+  CHECK(Soon([&] { return !pool.TroubleOf(tenant).is_overloaded; }));
+}
+
 TEST_CASE_METHOD(SharedPool, "A pool that gets no thread refuses the job, and tries again for the next", "[readers]") {
   threads.readers_max = 0;
   CHECK_THAT(Answer(NewTenant()).get().status().ToString(), matchers::Contains("no thread"));
@@ -212,6 +235,28 @@ TEST_CASE_METHOD(ScannedNode, "Each way to end a node revokes its views, and out
   CHECK(begun <= kReadersOfTenantMax);
   node.reset();
   CHECK(revocations == 1);
+}
+
+TEST_CASE_METHOD(ScannedNode, "Queries that hang on all readers are a problem, and lose their views",
+                 "[readers][slow]") {
+  std::atomic<bool> is_revoked = false;
+  std::atomic<bool> may_end = false;
+  database.on_revoke = [&](const absl::Status& cause) {
+    is_revoked = is_revoked || ReasonOf(cause) == Reason::kOverloaded;
+  };
+  const auto reports = [this] {
+    return std::ranges::count(node->Describe().problems, std::string("readers_hang"), &HealthProblem::kind) > 0;
+  };
+  for (size_t i = 1; i <= kReadersOfTenantMax; ++i) {
+    const auto hang = [&] { return Soon([&] { return may_end.load(); }), ""; };
+    node->RunBesideApply(hang, absl::Seconds(1), nullptr);
+  }
+  CHECK(Soon([&] { return is_revoked.load(); }));
+  CHECK(reports());
+  CHECK_FALSE(node->Describe().not_ready.empty());
+  may_end = true;
+  CHECK(Soon([&] { return !reports(); }));
+  node.reset();
 }
 
 TEST_CASE_METHOD(ScannedNode, "A deferred answer may hold its node's last owner, but can't shut it down", "[readers]") {

@@ -171,6 +171,26 @@ TEST_CASE("A timer that its record doesn't move is written at most every 10 ms",
   cluster.Pass(absl::Seconds(1));
   CHECK(cluster.alarms[1]->ticks > 50);
   CHECK(cluster.alarms[1]->ticks <= 101);
+  CHECK(cluster.TimerProblem(1).empty());
+  cluster.Pass(absl::Seconds(20));
+  CHECK_THAT(cluster.TimerProblem(1), Contains("still due"));
+  cluster.ignores = false;
+  cluster.Pass(absl::Seconds(1));
+  CHECK(cluster.TimerProblem(1).empty());
+}
+
+TEST_CASE("Timers that wait for the clocks to reach the log's time are a problem", "[quorum][scheduled]") {
+  AlarmCluster cluster;
+  for (const absl::Duration shift : {absl::Minutes(3), absl::ZeroDuration()}) {
+    cluster.clock_shift = shift;
+    cluster.Pass(absl::Seconds(15));
+    cluster.SetAlarm(absl::Milliseconds(300));
+    cluster.Pass(absl::Seconds(1));
+  }
+  CHECK_THAT(cluster.TimerProblem(1), Contains("ahead of the leader's clock"));
+  cluster.Pass(absl::Minutes(3));
+  CHECK(cluster.TimerProblem(1).empty());
+  CHECK(cluster.alarms[2]->lateness.size() == 2);
 }
 
 TEST_CASE("A timer that fails is a problem, halts nothing, and is tried each second", "[quorum][scheduled]") {

@@ -85,6 +85,7 @@ class Applier {
   // For a state that was loaded from a backup.
   void SetHostVersion(int32_t version) { versions_.host_version = version; }
   [[nodiscard]] const StateVersions& versions() const { return versions_; }
+  [[nodiscard]] int64_t append_time_ms() const { return append_time_ms_; }
   // What the state machine shows.
   [[nodiscard]] LogPosition position() const { return is_resuming() ? stored_ : applied_; }
 

@@ -21,6 +21,9 @@ constexpr absl::Duration kPauseAfterTimerFailure = absl::Seconds(1);
 // The wait runs on the monotonic clock, and the stamping clock may jump meanwhile. A host has many idle groups.
 constexpr absl::Duration kTimerWaitMax = absl::Milliseconds(250);
 constexpr absl::Duration kTimerWaitMaxInHost = absl::Minutes(1);
+// Many timers may share a time and need several records. So many take over ten seconds.
+constexpr int kTimerRepetitionsMax = 1000;
+constexpr int64_t kLogTimeLeadMaxMs = 60'000;
 
 bool IsSameTimer(const NextRecord& a, const NextRecord& b) {
   if (!a.ok() || !b.ok()) return !a.ok() && !b.ok();
@@ -40,10 +43,12 @@ void RecordTimer::SetLeadership(const Leadership& leadership) {
   asks_in_ = context_.awaited_migration.empty() ? epoch : Epoch();
   is_writing_ = must_ask_ = false;
   paused_until_ = Instant();
+  repetitions_ = 0;
   Take(std::nullopt);
 }
 
-void RecordTimer::Report(Epoch epoch, NextRecord next, bool is_awaited) {
+void RecordTimer::Report(Epoch epoch, NextRecord next, int64_t log_time_ms, bool is_awaited) {
+  log_time_ms_.store(log_time_ms, std::memory_order_relaxed);
   const bool is_none = next.ok() && !next->has_value();
   const bool is_known =
       reported_ != nullptr && reported_->epoch == epoch ? IsSameTimer(reported_->next, next) : is_none;
@@ -57,6 +62,7 @@ void RecordTimer::Report(Epoch epoch, NextRecord next, bool is_awaited) {
 void RecordTimer::Take(NextRecord next) {
   next_.reset();
   if (next.ok()) {
+    if (!next->has_value()) repetitions_ = 0;
     if (next->has_value()) next_ = std::make_unique<ScheduledRecord>(**std::move(next));
     if (next_ == nullptr || failure_ == Failure::kAsking) NoteFailure(Failure::kNone);
   } else {
@@ -86,16 +92,28 @@ void RecordTimer::Look(Instant now) {
     NoteFailure(Failure::kWaiting, absl::FailedPreconditionError("records have no time below quorum level 3"));
     return AskAgainAfter(kPauseAfterTimerFailure);
   }
-  if (failure_ == Failure::kWaiting) NoteFailure(Failure::kNone);
   // A stamp has whole milliseconds, and one below the timer's time would find nothing due.
-  const absl::Duration left = next_->time - absl::FromUnixMillis(clocks_.StampMs());
+  const int64_t stamp_ms = clocks_.StampMs();
+  const absl::Duration left = next_->time - absl::FromUnixMillis(stamp_ms);
   if (left <= absl::ZeroDuration()) return Write();
+  // A clock that was ahead has moved the log's time, from which the state machine computes its deadlines.
+  if (const int64_t lead_ms = log_time_ms_.load(std::memory_order_relaxed) - stamp_ms;
+      stamp_ms > 0 && lead_ms > kLogTimeLeadMaxMs) {
+    NoteFailure(Failure::kWaiting,
+                absl::FailedPreconditionError(absl::StrCat("the log's time stands still, because it is ",
+                                                           absl::FormatDuration(absl::Seconds(lead_ms / 1000)),
+                                                           " ahead of the leader's clock")));
+  } else if (failure_ == Failure::kWaiting) {
+    NoteFailure(Failure::kNone);
+  }
   const absl::Duration wait_max = context_.tenancy == nullptr ? kTimerWaitMax : kTimerWaitMaxInHost;
   look_at_ = now + absl::Ceil(std::min(left, wait_max), absl::Milliseconds(1));
 }
 
 void RecordTimer::Write() {
   is_writing_ = true;
+  const bool is_repeated = std::exchange(written_for_, next_->time) == next_->time;
+  repetitions_ = is_repeated ? std::min(repetitions_ + 1, kTimerRepetitionsMax) : 0;
   Proposal proposal{
       .expected_epoch = leads_in_, .host_version = next_->host_version, .frees_space = next_->frees_space};
   proposal.records.push_back(std::move(next_->data));
@@ -113,7 +131,12 @@ void RecordTimer::Write() {
 
 void RecordTimer::OnWritten(const absl::Status& result) {
   is_writing_ = false;
-  if (result.ok()) NoteFailure(Failure::kNone);
+  if (result.ok() && repetitions_ < kTimerRepetitionsMax) NoteFailure(Failure::kNone);
+  if (result.ok() && repetitions_ == kTimerRepetitionsMax) {
+    NoteFailure(Failure::kWaiting,
+                absl::FailedPreconditionError(
+                    absl::StrCat("the earliest one is still due after ", kTimerRepetitionsMax, " of its records")));
+  }
   // An error that can pass, such as a full disk, has a problem of its own.
   if (!result.ok() && RetryConditionOf(result) == RetryCondition::kNone) NoteFailure(Failure::kWriting, result);
   // What the state machine has reported meanwhile may precede the record.

@@ -36,8 +36,9 @@ class RecordTimer {
   void SetLeadership(const Leadership& leadership);
   // The epoch for which the state machine is to be asked; zero if it isn't. Any thread may call it.
   [[nodiscard]] Epoch asks_in() const { return asks_in_; }
-  // Only the apply thread calls it. Only news reach the strand, unless `is_awaited`.
-  void Report(Epoch epoch, NextRecord next, bool is_awaited);
+  // Only the apply thread calls it. Only news reach the strand, unless `is_awaited`. `log_time_ms` is the time of
+  // the last applied record.
+  void Report(Epoch epoch, NextRecord next, int64_t log_time_ms, bool is_awaited);
 
   void AfterEvents();
   [[nodiscard]] Instant NextDeadline() const { return look_at_; }
@@ -63,8 +64,11 @@ class RecordTimer {
 
   std::unique_ptr<Reported> reported_;  // apply thread; null stands for no timer, which costs an idle group nothing
   std::atomic<Epoch> asks_in_{Epoch()};
+  std::atomic<int64_t> log_time_ms_{0};
   Epoch leads_in_;
   std::unique_ptr<ScheduledRecord> next_;
+  absl::Time written_for_ = absl::InfiniteFuture();  // the time of the last timer that got a record
+  int repetitions_ = 0;                              // the records that it has got since its first
   bool is_writing_ = false;
   bool must_ask_ = false;  // once the pause is over
   Failure failure_ = Failure::kNone;

@@ -95,25 +95,44 @@ ReaderPool::EntryPtr ReaderPool::Take(absl::FunctionRef<bool(const Entry&)> fits
   return entry;
 }
 
+ReaderPool::EntryPtr ReaderPool::TakeNext() {
+  const auto oldest = std::ranges::find_if(queue_, [](const EntryPtr& waiting) {
+    return !waiting->tenant->is_closed_ && waiting->tenant->running_ < kReadersOfTenantMax;
+  });
+  if (oldest == queue_.end()) return nullptr;
+  const Entry* next = oldest->get();
+  if (next->tenant->is_overloaded_ && !next->job.is_digest) {
+    const auto is_of_tenant = [&](const EntryPtr& waiting) { return waiting->tenant == next->tenant; };
+    next = std::find_if(queue_.rbegin(), queue_.rend(), is_of_tenant)->get();
+  }
+  return Take([next](const Entry& waiting) { return &waiting == next; });
+}
+
 void ReaderPool::Serve(size_t reader) {
   RelockableLock lock(mutex_);
-  const EntryPtr entry = Take([](const Entry& waiting) {
-    return !waiting.tenant->is_closed_ && waiting.tenant->running_ < kReadersOfTenantMax;
-  });
+  const EntryPtr entry = TakeNext();
   readers_[reader].is_awake = entry != nullptr;
   if (entry == nullptr) return;
   readers_[reader].thread->Post([this, reader] { Serve(reader); });
   Tenant& tenant = *entry->tenant;
   ++tenant.running_;
+  entry->runs = true;
   lock.Unlock();
   absl::StatusOr<std::string> result;
   tenant.call_(kDeferredWork, [&] { result = RunDeferred(std::exchange(entry->job.work, nullptr)); });
   lock.Lock();
   --tenant.running_;
+  entry->runs = false;
+  const bool has_hung = entry->hangs;
+  if (has_hung) {
+    --tenant.hanging_;
+    --hanging_;
+  }
   // The shutdown has revoked the job's view, so its caller should ask another member.
   if (tenant.is_closed_ && !result.ok()) result = ReadersClosed();
   lock.Unlock();
   End(*entry, std::move(result));
+  if (has_hung) tenant.on_trouble_();
   Leave(tenant);
 }
 
@@ -121,6 +140,7 @@ void ReaderPool::Expire(const EntryPtr& entry) {
   const auto late = [](absl::string_view why) {
     return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied, why);
   };
+  NoteMiss(*entry);
   DropWaiting([&](const Entry& waiting) { return &waiting == entry.get(); },
               late("the deadline passed while this node's reader threads were busy with other work"));
   RelockableLock lock(mutex_);
@@ -129,7 +149,41 @@ void ReaderPool::Expire(const EntryPtr& entry) {
   entry->tenant->inside_.push_back(std::this_thread::get_id());
   lock.Unlock();
   End(*entry, late("the deadline passed while the deferred answer was still running"));
+  lock.Lock();
+  if (entry->runs)
+    entry->timer = relief_->PostAt(entry->job.deadline + kReaderPatience, [this, entry] { NoteHang(entry); });
+  lock.Unlock();
   Leave(*entry->tenant);
+}
+
+// A job that has its callback still waits or runs, which keeps its tenant alive.
+void ReaderPool::NoteMiss(const Entry& entry) {
+  RelockableLock lock(mutex_);
+  if (!entry.job.done) return;
+  Tenant& tenant = *entry.tenant;
+  if (tenant.waiting_ == 0 || std::exchange(tenant.is_overloaded_, true)) return;
+  tenant.inside_.push_back(std::this_thread::get_id());
+  lock.Unlock();
+  tenant.on_trouble_();
+  Leave(tenant);
+}
+
+void ReaderPool::NoteHang(const EntryPtr& entry) {
+  RelockableLock lock(mutex_);
+  if (!entry->runs) return;
+  Tenant& tenant = *entry->tenant;
+  entry->hangs = true;
+  ++tenant.hanging_;
+  ++hanging_;
+  tenant.inside_.push_back(std::this_thread::get_id());
+  lock.Unlock();
+  tenant.on_trouble_();
+  Leave(tenant);
+}
+
+ReaderPool::Trouble ReaderPool::TroubleOf(const Tenant& tenant) {
+  const MutexLock lock(mutex_);
+  return {tenant.hanging_, tenant.hanging_ >= kReadersOfTenantMax || hanging_ >= readers_max_, tenant.is_overloaded_};
 }
 
 // The jobs leave the queue one at a time, because a completion may destroy the node, and Join must then find the rest.
@@ -155,6 +209,11 @@ void ReaderPool::End(Entry& entry, absl::StatusOr<std::string> result) {
 
 void ReaderPool::Leave(Tenant& tenant) {
   RelockableLock lock(mutex_);
+  if (tenant.waiting_ == 0 && std::exchange(tenant.is_overloaded_, false)) {
+    lock.Unlock();
+    tenant.on_trouble_();
+    lock.Lock();
+  }
   while (tenant.inside_.size() == 1 && tenant.waiting_ == 0 && !tenant.when_idle_.empty()) {
     std::vector<Task> tasks = std::exchange(tenant.when_idle_, {});
     lock.Unlock();

@@ -6,6 +6,9 @@
 // A thread takes its job from the queue only when it begins to run it. So a tenant that leaves waits for nothing but
 // code that is executing, which lets a simulator destroy a node on its only thread.
 //
+// Jobs run in order. But under overload each would begin just before its deadline, and all work would be wasted. So
+// once a job has missed its deadline, its tenant's newest job goes first, until none waits.
+//
 // Thread-safe. No job may destroy the pool.
 #ifndef QUORATE_QUORUM_READERS_READER_POOL_H_
 #define QUORATE_QUORUM_READERS_READER_POOL_H_
@@ -34,6 +37,8 @@ inline constexpr size_t kReadersOfHostMax = 2 * kReadersOfTenantMax;
 // Each waiting job holds a view of the state.
 inline constexpr size_t kWaitingJobsMax = 4096;
 inline constexpr size_t kWaitingJobsOfTenantMax = 256;
+// A job that still runs so long after its deadline hangs.
+inline constexpr absl::Duration kReaderPatience = absl::Seconds(10);
 
 using DeferredDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
 // Runs application code, which the first argument names.
@@ -47,15 +52,21 @@ class ReaderPool {
   // One node's part of the pool. It must outlive Join.
   class Tenant {
    public:
-    explicit Tenant(ApplicationCaller call) : call_(std::move(call)) {}
+    // `on_trouble` runs on a thread of the pool, after each change of what TroubleOf returns for this tenant's jobs.
+    explicit Tenant(
+        ApplicationCaller call, std::function<void()> on_trouble = [] {})
+        : call_(std::move(call)), on_trouble_(std::move(on_trouble)) {}
 
    private:
     friend class ReaderPool;
     const ApplicationCaller call_;
+    const std::function<void()> on_trouble_;
     // The pool's mutex guards the rest.
     bool is_closed_ = false;
     size_t waiting_ = 0;
     size_t running_ = 0;
+    size_t hanging_ = 0;
+    bool is_overloaded_ = false;           // a job has missed its deadline, and others have waited ever since
     std::vector<std::thread::id> inside_;  // the threads that run or end one of its jobs
     std::vector<Task> when_idle_;
   };
@@ -65,6 +76,12 @@ class ReaderPool {
     DeferredDone done = {};  // runs once, on any thread: at the deadline also while `work` runs on
     Instant deadline = Instant::Infinite();
     bool is_digest = false;  // it goes ahead of the queries, and they can't fill the queue against it
+  };
+
+  struct Trouble {
+    size_t hanging_jobs = 0;
+    bool hold_all_readers = false;  // that the tenant could use
+    bool is_overloaded = false;
   };
 
   ReaderPool(ExecutorFactory* executors, size_t readers_max) : executors_(executors), readers_max_(readers_max) {}
@@ -78,12 +95,15 @@ class ReaderPool {
   void WhenIdle(Tenant& tenant, Task task);
   // After Close: ends the waiting jobs on this thread, and waits for those on other threads.
   void Join(Tenant& tenant);
+  [[nodiscard]] Trouble TroubleOf(const Tenant& tenant);
 
  private:
   struct Entry {
     Tenant* tenant = nullptr;
     Job job = {};
     Executor::TimerId timer = Executor::kNoTimer;
+    bool runs = false;
+    bool hangs = false;
   };
   using EntryPtr = std::shared_ptr<Entry>;
   struct Reader {
@@ -95,8 +115,11 @@ class ReaderPool {
   absl::Status WakeReader() QUORATE_REQUIRES(mutex_);
   // Takes the first waiting job that `fits` out of the queue. Null if there is none; otherwise Leave must follow.
   EntryPtr Take(absl::FunctionRef<bool(const Entry&)> fits) QUORATE_REQUIRES(mutex_);
+  EntryPtr TakeNext() QUORATE_REQUIRES(mutex_);
   void Serve(size_t reader) QUORATE_EXCLUDES(mutex_);
   void Expire(const EntryPtr& entry) QUORATE_EXCLUDES(mutex_);
+  void NoteMiss(const Entry& entry) QUORATE_EXCLUDES(mutex_);
+  void NoteHang(const EntryPtr& entry) QUORATE_EXCLUDES(mutex_);
   void DropWaiting(absl::FunctionRef<bool(const Entry&)> fits, const absl::Status& why) QUORATE_EXCLUDES(mutex_);
   void End(Entry& entry, absl::StatusOr<std::string> result) QUORATE_EXCLUDES(mutex_);
   void Leave(Tenant& tenant) QUORATE_EXCLUDES(mutex_);
@@ -107,6 +130,7 @@ class ReaderPool {
   CondVar left_;
   std::list<EntryPtr> queue_ QUORATE_GUARDED_BY(mutex_);
   std::vector<Reader> readers_ QUORATE_GUARDED_BY(mutex_);
+  size_t hanging_ QUORATE_GUARDED_BY(mutex_) = 0;
   // It keeps the deadlines, because all readers may be stuck.
   std::unique_ptr<Executor> relief_ QUORATE_GUARDED_BY(mutex_);
 };

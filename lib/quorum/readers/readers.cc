@@ -1,15 +1,18 @@
 #include "quorum/readers/readers.h"
 
+#include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "quorate/status.h"
 
 namespace quorate::quorum {
 
 Readers::Readers(const QuorumDependencies& dependencies, ReaderPool* shared, const std::atomic<bool>* abandoned,
-                 ApplicationCaller call)
+                 ApplicationCaller call, std::function<ProblemList&()> problems)
     : clock_(dependencies.clock),
       database_(dependencies.disk_state_machine),
       abandoned_(abandoned),
       call_(std::move(call)),
+      problems_(std::move(problems)),
       own_(shared == nullptr ? std::make_unique<ReaderPool>(dependencies.executors, kReadersOfTenantMax) : nullptr),
       pool_(shared == nullptr ? *own_ : *shared) {}
 
@@ -37,6 +40,27 @@ void Readers::Revoke(const absl::Status& cause) {
   call_("the state machine's RevokeDatabaseViews", [&] {
     if (!*abandoned_) database_->RevokeDatabaseViews(cause);
   });
+}
+
+// A revocation also ends the views of healthy readers, so it waits until no other job can run.
+void Readers::ReportTrouble() {
+  RelockableLock lock(reporting_);
+  const ReaderPool::Trouble trouble = pool_.TroubleOf(tenant_);
+  if (trouble.is_overloaded) {
+    problems_().Raise(MakeProblem("overloaded", "deferred queries arrive faster than this replica answers them"),
+                      "readers");
+  } else {
+    problems_().Clear("overloaded", "readers");
+  }
+  if (trouble.hanging_jobs == 0) return problems_().Clear("readers_hang");
+  problems_().Raise(MakeProblem(trouble.hold_all_readers ? "readers_hang/all" : "readers_hang",
+                                absl::StrCat("deferred answers that still run ", absl::FormatDuration(kReaderPatience),
+                                             " after their deadline: ", trouble.hanging_jobs,
+                                             trouble.hold_all_readers ? ". No reader thread is left" : "")));
+  lock.Unlock();
+  if (!trouble.hold_all_readers) return;
+  RevokeViews(MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                        "all views were revoked, because queries without a caller held all reader threads; try again"));
 }
 
 void Readers::Close() {

@@ -7,10 +7,13 @@
 #define QUORATE_QUORUM_READERS_READERS_H_
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <utility>
 
 #include "absl/time/time.h"
+#include "base/mutex.h"
+#include "base/problem_list.h"
 #include "quorate/disk_state_machine.h"
 #include "quorate/quorum_node.h"
 #include "quorum/readers/reader_pool.h"
@@ -21,7 +24,7 @@ class Readers {
  public:
   // `shared` is the pool of the node's host, or null. It must live for as long as this object is called.
   Readers(const QuorumDependencies& dependencies, ReaderPool* shared, const std::atomic<bool>* abandoned,
-          ApplicationCaller call);
+          ApplicationCaller call, std::function<ProblemList&()> problems);
 
   // QuorumNode::RunBesideApply.
   void RunQuery(DeferredAnswer work, absl::Duration timeout, DeferredDone done);
@@ -37,13 +40,16 @@ class Readers {
 
  private:
   void Revoke(const absl::Status& cause);
+  void ReportTrouble();
 
   Clock* const clock_;
   DiskStateMachine* const database_;  // may be null
   const std::atomic<bool>* const abandoned_;
   const ApplicationCaller call_;
+  const std::function<ProblemList&()> problems_;
   std::atomic<bool> is_closed_{false};
-  ReaderPool::Tenant tenant_{call_};
+  Mutex reporting_;  // so that the newest count is the one that stays
+  ReaderPool::Tenant tenant_{call_, [this] { ReportTrouble(); }};
   const std::unique_ptr<ReaderPool> own_;
   ReaderPool& pool_;
 };
