@@ -221,20 +221,23 @@ TEST_CASE("The leader's work may destroy its member, but not shut it down", "[le
         std::vector<std::string>{"refused not_applied", "ok", "epoch_mismatch not_applied"});
 }
 
-TEST_CASE("Work that throws is a problem for the rest of its epoch", "[leader_work]") {
-  Workers workers(3, [](int id, LeaderContext& /*leader*/) {
-    if (id == 1) throw std::runtime_error("no work today");
+TEST_CASE("Work that throws is a problem for the rest of its epoch, which a hand-over ends", "[leader_work]") {
+  const int size = GENERATE(1, 3);
+  std::atomic<int> runs = 0;
+  Workers workers(size, [&](int /*id*/, LeaderContext& /*leader*/) {
+    if (++runs == 1) throw std::runtime_error("no work today");
   });
-  CHECK(Eventually([&] {
-    workers.MakeLeader(1);
-    return workers.Problem(1, "leader_work_failed") == "while_leading threw no work today";
-  }));
-  CHECK(workers.members[1]->Write("+1", absl::Minutes(1)).ok());
-  workers.MakeLeader(2);
-  CHECK(Eventually([&] { return workers.Problem(1, "leader_work_failed").empty(); }));
+  if (size == 1) {
+    CHECK(Eventually([&] { return workers.Problem(1, "leader_work_failed") == "while_leading threw no work today"; }));
+    CHECK(workers.members[1]->Write("+1", absl::Minutes(1)).ok());
+    return;
+  }
+  CHECK(Eventually([&] { return runs > 1; }));
+  for (const int id : {1, 2, 3}) CHECK(Eventually([&] { return workers.Problem(id, "leader_work_failed").empty(); }));
 }
 
-TEST_CASE("Work that outlasts its context is a problem, and the next run waits for it", "[leader_work][slow]") {
+TEST_CASE("Work that outlasts its context is a problem, and its member gives the leadership away",
+          "[leader_work][slow]") {
   std::promise<void> release;
   std::atomic<int> runs = 0;
   Workers workers(3, [&, released = release.get_future().share()](int id, LeaderContext& /*leader*/) {
@@ -247,6 +250,8 @@ TEST_CASE("Work that outlasts its context is a problem, and the next run waits f
   workers.MakeLeader(2);
   workers.MakeLeader(1);
   CHECK(Eventually([&] { return !workers.Problem(1, "leader_work_hangs").empty(); }));
+  CHECK_FALSE(workers.members[1]->node()->Describe().not_ready.empty());
+  CHECK(Eventually([&] { return workers.members[1]->node()->Describe().leader > NodeId(1); }));
   CHECK(runs == 1);
   release.set_value();
   CHECK(Eventually([&] {

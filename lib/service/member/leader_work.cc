@@ -15,6 +15,7 @@
 #include "base/host_handle.h"
 #include "base/mutex.h"
 #include "base/problem_kinds.h"
+#include "base/retry.h"
 #include "base/threads.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -80,6 +81,12 @@ struct LeaderWork::State : std::enable_shared_from_this<State> {
   }
 
   void SetLeadership(Epoch epoch) QUORATE_REQUIRES(mutex);
+  // Whether this member leads, and no run will do this epoch's work.
+  [[nodiscard]] bool LeadsIdly() const QUORATE_REQUIRES(mutex) {
+    return leads_in != Epoch() && (Leads(runs_in) ? has_thrown : is_overdue);
+  }
+  void HandOverLater() QUORATE_REQUIRES(mutex);
+  void HandOver() QUORATE_EXCLUDES(mutex);
   void RunEndCallbacks() QUORATE_EXCLUDES(mutex);
   void ReportIfRunning(Epoch epoch) QUORATE_EXCLUDES(mutex);
   void ReportException(const absl::Status& thrown) QUORATE_EXCLUDES(mutex);
@@ -90,7 +97,7 @@ struct LeaderWork::State : std::enable_shared_from_this<State> {
   Gate gate;
   Work work;  // only the run's thread uses it
   sigset_t signals{};
-  // SetLeadership uses these two, and so nobody does once `is_ended` is set.
+  // Only a member that leads posts to these two, so nobody does once `is_ended` is set.
   Executor* callbacks = nullptr;
   Executor* watch = nullptr;
 
@@ -98,8 +105,13 @@ struct LeaderWork::State : std::enable_shared_from_this<State> {
   CondVar changed;
   bool has_begun QUORATE_GUARDED_BY(mutex) = false;
   bool is_ended QUORATE_GUARDED_BY(mutex) = false;
-  Epoch leads_in QUORATE_GUARDED_BY(mutex);  // zero while this member doesn't lead
-  Epoch runs_in QUORATE_GUARDED_BY(mutex);   // zero between two runs
+  Epoch leads_in QUORATE_GUARDED_BY(mutex);           // zero while this member doesn't lead
+  Epoch runs_in QUORATE_GUARDED_BY(mutex);            // zero between two runs
+  bool has_thrown QUORATE_GUARDED_BY(mutex) = false;  // the present run
+  bool is_overdue QUORATE_GUARDED_BY(mutex) = false;  // likewise
+  bool is_hand_over_due QUORATE_GUARDED_BY(mutex) = false;
+  // The function may fail on every member, and each hand-over is an election.
+  Backoff hand_over_backoff QUORATE_GUARDED_BY(mutex){absl::Seconds(1), absl::Minutes(10)};
   std::map<uint64_t, Task> end_callbacks QUORATE_GUARDED_BY(mutex);
   uint64_t last_callback QUORATE_GUARDED_BY(mutex) = 0;
   uint64_t running_callback QUORATE_GUARDED_BY(mutex) = 0;
@@ -239,9 +251,25 @@ void LeaderWork::State::SetLeadership(Epoch epoch) {
   if (is_ended || epoch == leads_in) return;
   const Epoch ended = std::exchange(leads_in, epoch);
   changed.NotifyAll();
+  HandOverLater();
   if (ended == Epoch() || ended != runs_in) return;
   callbacks->Post([this] { RunEndCallbacks(); });
   watch->PostAt(SystemClock()->Now() + kLeaderWorkPatience, [this, ended] { ReportIfRunning(ended); });
+}
+
+void LeaderWork::State::HandOverLater() {
+  if (!LeadsIdly() || std::exchange(is_hand_over_due, true)) return;
+  watch->PostAt(SystemClock()->Now() + hand_over_backoff.Next(), [this] { HandOver(); });
+}
+
+void LeaderWork::State::HandOver() {
+  {
+    const MutexLock lock(mutex);
+    is_hand_over_due = false;
+    if (!LeadsIdly()) return;
+    HandOverLater();  // in case no voter takes over
+  }
+  WithNode([](QuorumNode& own) { own.TransferLeadership(std::nullopt, absl::Seconds(5), nullptr); });
 }
 
 // The callbacks that are registered belong to the present run, and this call may be late for the one before it.
@@ -268,6 +296,8 @@ void LeaderWork::State::ReportIfRunning(Epoch epoch) {
   {
     const MutexLock lock(mutex);
     if (runs_in != epoch) return;
+    is_overdue = true;
+    HandOverLater();
   }
   WithNode([epoch](QuorumNode& own) {
     own.RaiseHealthProblem(MakeProblem(
@@ -306,9 +336,12 @@ void LeaderWork::State::Run(Epoch epoch) {
     const ApplicationSignals unblocked(signals);
     work(context);
   };
-  ReportException(RunCaught("while_leading", call));
+  const absl::Status ran = RunCaught("while_leading", call);
+  ReportException(ran);
   {
     const MutexLock lock(mutex);
+    has_thrown = !ran.ok();
+    HandOverLater();
     while (Leads(epoch) || !end_callbacks.empty() || running_callback != 0) changed.Wait(mutex);
   }
   const MutexLock ordered(reporting);
@@ -317,6 +350,8 @@ void LeaderWork::State::Run(Epoch epoch) {
     own.ClearHealthProblem(kWorkHangs);
   });
   const MutexLock lock(mutex);
+  if (!has_thrown && !is_overdue) hand_over_backoff.Reset();
+  has_thrown = is_overdue = false;
   runs_in = Epoch();
   changed.NotifyAll();
 }

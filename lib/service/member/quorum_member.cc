@@ -114,10 +114,16 @@ class QuorumMemberImpl final : public QuorumMember {
     // The node refuses a Shutdown call from inside its own callbacks. The node keeps running in that case, so don't
     // stop its listener.
     if (ReasonOf(stopped) == Reason::kRefused) return stopped;
-    if (leader_work_ != nullptr) leader_work_->AwaitRun(absl::InfiniteDuration());
-    const MutexLock lock(services_mutex_);
-    for (; !services_.empty(); services_.pop_back()) services_.back()->Drain(left());
-    if (listener_ != nullptr) listener_->Stop(absl::ZeroDuration());
+    {
+      const MutexLock lock(services_mutex_);
+      for (; !services_.empty(); services_.pop_back()) services_.back()->Drain(left());
+      if (listener_ != nullptr) listener_->Stop(absl::ZeroDuration());
+    }
+    // This comes last, so that the liveness probe is silent beside a run that never returns.
+    if (leader_work_ != nullptr && !leader_work_->AwaitRun(left() + absl::Milliseconds(100))) {
+      log_sink_->Write(LogLevel::kWarning, "quorum", "event=shutdown_waits for=\"while_leading\"");
+      leader_work_->AwaitRun(absl::InfiniteDuration());
+    }
     return stopped;
   }
 
@@ -136,15 +142,16 @@ class QuorumMemberImpl final : public QuorumMember {
     if (options.authorize != nullptr || !options.rpc_operations.empty()) port = &methods_.emplace(options, port);
     if (status.ok() && options.attach_rpc != nullptr) status = options.attach_rpc(node_.get(), port);
     if (status.ok() && methods_.has_value()) status = methods_->Check(*parts.log_sink);
-    if (status.ok() && options.while_leading != nullptr) status = PrepareLeaderWork(options, parts.executors);
+    if (status.ok() && options.while_leading != nullptr) status = PrepareLeaderWork(options, parts);
     if (status.ok()) status = node_->Start();
     if (status.ok() && listener_ != nullptr) status = listener_->Start();
     if (status.ok() && leader_work_ != nullptr) leader_work_->Begin();
     return status;
   }
 
-  absl::Status PrepareLeaderWork(const QuorumMemberOptions& options, ExecutorFactory* executors) {
-    auto work = service::LeaderWork::Create(node_.get(), options.while_leading, executors);
+  absl::Status PrepareLeaderWork(const QuorumMemberOptions& options, const MemberService::Parts& parts) {
+    log_sink_ = parts.log_sink;
+    auto work = service::LeaderWork::Create(node_.get(), options.while_leading, parts.executors);
     if (!work.ok()) return work.status();
     leader_work_ = *std::move(work);
     return absl::OkStatus();
@@ -221,6 +228,7 @@ class QuorumMemberImpl final : public QuorumMember {
   std::optional<service::OwnMethods> methods_;  // the application may keep the pointer
   std::unique_ptr<QuorumNode> node_;
   std::unique_ptr<service::LeaderWork> leader_work_;  // null without `while_leading`
+  std::shared_ptr<LogSink> log_sink_;                 // likewise
   Mutex services_mutex_;
   std::vector<std::unique_ptr<MemberService>> services_ QUORATE_GUARDED_BY(services_mutex_);
 };
