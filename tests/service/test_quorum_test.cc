@@ -203,6 +203,7 @@ TEST_CASE("A test quorum refuses a used state machine", "[test_quorum]") {
   const auto quorum = TestQuorum::Create(1, configure).value();
   quorum->Kill(1);
   CHECK_THAT(std::string(quorum->Start(1).message()), Contains("a new state machine for each start"));
+  CHECK_THAT(std::string(TestQuorum::Create(3, configure).status().message()), Contains("a new state machine"));
 }
 
 TEST_CASE("A test quorum refuses wrong arguments, and its waits end", "[test_quorum]") {

@@ -267,7 +267,8 @@ class TestQuorumImpl final : public TestQuorum {
     if (!absl::StartsWith(options.storage.path + "/", FolderOf(id) + "/")) {
       return BadTestMember(id, absl::StrCat("must keep storage.path within ", FolderOf(id)));
     }
-    if (run->configured != nullptr && run->configured == SeatOf(id).last_configured.lock()) {
+    const auto has_had_it = [&](const Seat& seat) { return run->configured == seat.last_configured.lock(); };
+    if (run->configured != nullptr && std::ranges::any_of(seats_, has_had_it)) {
       return BadTestMember(id, "would apply its log twice: Configure must make a new state machine for each start");
     }
     const service::NetworkWrapper wrap = MakeIsolatable(run.get(), &options);
