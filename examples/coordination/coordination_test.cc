@@ -161,6 +161,9 @@ void ASnapshotHasTheWholeState() {
 
   client = service.At(1);
   REQUIRE(absl::IsOutOfRange(client.Watch({}, [](const Change&) { return false; })));
+  Position never = seen;
+  never.set_epoch(seen.epoch() + 1000);
+  REQUIRE(absl::IsOutOfRange(client.Watch(never, [](const Change&) { return false; })));
   REQUIRE(Await(service.At(1), seen, Event::kIncremented).events().rbegin()->incremented().value() == 2);
   REQUIRE(client.List().value().locks(0).token() == token);
   REQUIRE(client.Execute(Increment("orders")).value().value() == 3);

@@ -71,10 +71,12 @@ grpc::Status Server::Watch(grpc::ServerContext* call, const WatchRequest* reques
   Position seen = request->after();
   while (!call->IsCancelled()) {
     // Read fails on a member that is cut off, so its watchers move on instead of waiting in vain.
-    const absl::StatusOr<Feed> feed = member_.Read([&] { return store_.state.feed; });
-    if (!feed.ok()) return ToGrpc(feed.status());
-    if (seen < feed->begins_after) return {grpc::OUT_OF_RANGE, "the feed doesn't reach back to that position"};
-    for (auto next = feed->changes.upper_bound(seen); next != feed->changes.end(); ++next) {
+    const absl::StatusOr<State> state = member_.Read([&] { return store_.state; });
+    if (!state.ok()) return ToGrpc(state.status());
+    const Feed& feed = state->feed;
+    if (seen < feed.begins_after) return {grpc::OUT_OF_RANGE, "the feed doesn't reach back to that position"};
+    if (state->last_applied < seen) return {grpc::OUT_OF_RANGE, "that position is from another life of the service"};
+    for (auto next = feed.changes.upper_bound(seen); next != feed.changes.end(); ++next) {
       if (!out->Write(next->second)) return grpc::Status::CANCELLED;
       seen = next->first;
     }

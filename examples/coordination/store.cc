@@ -18,6 +18,12 @@ absl::StatusOr<Record> Decode(absl::string_view bytes) {
   return record;
 }
 
+std::string Tick() {
+  Record tick;
+  tick.mutable_tick();
+  return tick.SerializeAsString();
+}
+
 // Returns the snapshot record that has `value` in this field.
 template <auto kField, typename Value>
 std::string Encode(const Value& value) {
@@ -46,7 +52,10 @@ void TrimFeed(quorate::LeaderContext& leader, const State& state, uint32_t lengt
 void Store::Configure(quorate::QuorumMemberOptions& options, uint32_t feed_length) {
   options.state_machine = this;
   options.validate = [](absl::string_view bytes) { return Decode(bytes).status(); };
-  options.while_leading = [this, feed_length](quorate::LeaderContext& leader) { TrimFeed(leader, state, feed_length); };
+  options.while_leading = [this, feed_length](quorate::LeaderContext& leader) {
+    leader.Write(Tick()).IgnoreError();  // renews the sessions now, and not when the first of them is due
+    TrimFeed(leader, state, feed_length);
+  };
 }
 
 absl::Status Store::Apply(absl::Span<const quorate::CommittedRecord> records) {
@@ -66,9 +75,7 @@ absl::Status Store::Apply(absl::Span<const quorate::CommittedRecord> records) {
 absl::StatusOr<std::optional<quorate::ScheduledRecord>> Store::NextScheduledRecord() {
   if (state.deadlines.empty()) return std::nullopt;
   const auto& [deadline_ms, session] = state.deadlines.begin()->first;
-  Record tick;
-  tick.mutable_tick();
-  return quorate::ScheduledRecord{.time = absl::FromUnixMillis(deadline_ms), .data = tick.SerializeAsString()};
+  return quorate::ScheduledRecord{.time = absl::FromUnixMillis(deadline_ms), .data = Tick()};
 }
 
 absl::StatusOr<std::unique_ptr<quorate::SnapshotSource>> Store::CaptureSnapshot() {

@@ -140,8 +140,8 @@ class MapSnapshot;
 
 }  // namespace internal
 
-// A B+ tree. Copies share their nodes, and a write first copies those on its path that are shared. The calls are those
-// of std::map, with these differences:
+// A B+ tree. Copies share their nodes, and a write first copies those on its path that are shared. Its calls work as
+// in std::map, with these differences:
 //
 // * Iterators only read. Change a value through operator[] or FindMutable.
 // * A write invalidates the iterators into that copy of the map, but none into other copies. So to change a map in a
