@@ -56,6 +56,8 @@ struct OverloadTrial {
       trace(text);
       // A batch that ends just after the period counts for the next one, so the target applies to the sum.
       if (percent < 50) return text;
+      // A leader that has only just taken over needs a moment to notice.
+      if (period > 0 && !reports_overload()) Offer(per_write / factor, kPeriod / 2, std::make_shared<Calls>());
       if (period > 0 && !reports_overload()) return "no problem names the overload";
     }
     if (10 * calls->succeeded < 8 * capacity * periods) return "under 80 % of the capacity: " + calls->Text();

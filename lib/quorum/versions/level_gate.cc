@@ -11,6 +11,12 @@ namespace {
 // A leader learns of an observer only from its fetch, so a new leader gives the observers time to find it.
 constexpr int kFetchTimeoutsBeforeRaise = 5;
 
+// The level that needs no peer's word; 0 if there is none.
+int16_t LevelKnownToAll(const EngineContext& context) {
+  const int16_t least = context.tenancy == nullptr ? int16_t{0} : context.tenancy->LeastLevel();
+  return least <= context.options.level_max ? least : int16_t{0};
+}
+
 }  // namespace
 
 void LevelGate::Enable() {
@@ -39,7 +45,11 @@ void LevelGate::AfterEvents() {
   if (absl::Status known = ReadLog(); !known.ok()) return context_.halt(std::move(known));
   if (level_ >= std::min<int>(context_.options.level_max, kQuorumLevelMax)) return;
   if (context_.core->log_end().end == Offset(0)) return OfferFoundingLevel();
-  if (is_raise_due_ || context_.core->role() != ReplicaRole::kLeader || level_ >= Ceiling()) return;
+  if (context_.core->role() != ReplicaRole::kLeader) return;
+  // A recovery without data begins at the lowest level, and the lost hosts would keep it there.
+  if (const int16_t known = LevelKnownToAll(context_); known > std::max(context_.core->level().latest, kQuorumLevelMin))
+    context_.core->AgreeOnLevel(known);
+  if (is_raise_due_ || level_ >= Ceiling()) return;
   is_raise_due_ = true;
   // A group's timeouts are long, and its host knows the observers' hosts without their fetches.
   const absl::Duration fetch = context_.tenancy == nullptr ? context_.options.timeouts.fetch : QuorumTimeouts().fetch;
@@ -53,9 +63,8 @@ int16_t LevelGate::Ceiling() const {
 
 // Nobody fetches yet, so every peer that has connected counts.
 void LevelGate::OfferFoundingLevel() {
-  int16_t level = std::min({Ceiling(), peers_.FindLeastVersion().version, peers_.versions().least_announced()});
-  if (context_.tenancy != nullptr && context_.tenancy->LeastLevel() <= context_.options.level_max)
-    level = std::max(level, context_.tenancy->LeastLevel());
+  const int16_t heard = std::min({Ceiling(), peers_.FindLeastVersion().version, peers_.versions().least_announced()});
+  const int16_t level = std::max(heard, LevelKnownToAll(context_));
   context_.core->AgreeOnLevel(level > kQuorumLevelMin ? level : int16_t{0});
 }
 
