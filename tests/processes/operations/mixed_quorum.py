@@ -1,4 +1,4 @@
-"""Upgrades three members of tests/processes/replicated_kv from the last release, rolls them back, and upgrades them again.
+"""Upgrades three members of replicated_kv from the last release, rolls them back, and upgrades them again.
 
 The mixed quorum replaces disks of both releases under a leader of each. A client writes throughout, and every member
 must end with each acknowledged write.
