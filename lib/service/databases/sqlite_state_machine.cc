@@ -206,13 +206,9 @@ absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
   const absl::StatusOr<bool> has_data = sqlite_->first_schema.HasData();
   if (!has_data.ok()) return has_data.status();
   if (note->empty() && *has_data) status = sqlite_->migrations.AdoptExistingData();
+  if (status.ok()) status = sqlite_->first_schema.CheckPragmas(!note->empty());
   if (!status.ok()) return status;
   OpenedDatabase opened = sqlite_->from_set_up;
-  const bool only_warns = !MustHaveSoundSetUp(sqlite_options_);
-  if (absl::Status same = sqlite_->first_schema.CheckPragmas(!note->empty(), only_warns); !same.ok()) {
-    if (!only_warns) return same;
-    opened.warnings.emplace_back(same.message());
-  }
   opened.note = note->empty() ? "" : note->front()[0];
   opened.has_data = *has_data;
   if (applied_migrations() > 0 && sqlite_->transaction.HasUsedUpCounter().value_or(false)) {

@@ -57,7 +57,8 @@ TEST_CASE("SQLite's second rules begin at a migration, which the log names") {
   }
   for (const int32_t from : {1, 3}) {
     SqlReplica edited({.directory = root.path(), .migrations = {table, ""}, .rules_2_from = from});
-    CHECK_THAT(edited.Open().status().ToString(), matchers::Contains("edited migration"));
+    CHECK_THAT(edited.Open().status().ToString(),
+               matchers::Contains("edited migration") && matchers::Contains("SqliteOptions::rules_2_from"));
   }
   SecondRules restarted(root.path(), table, "");
   CHECK_THAT(restarted.Write(use_up), matchers::Contains("refused"));
@@ -336,7 +337,9 @@ TEST_CASE("A database notices that set_up has changed a pragma") {
   CHECK(run("", 2) == "");
   CHECK(run("PRAGMA cache_size = 9", 2) == "");
   CHECK_THAT(run(changed, 2), matchers::Contains("FAILED_PRECONDITION") && matchers::Contains("recursive_triggers"));
-  CHECK(run(changed, INT32_MAX).starts_with("SQLite: SqliteOptions::set_up leaves"));
+  CHECK_THAT(run(changed, INT32_MAX),
+             matchers::Contains("FAILED_PRECONDITION") && matchers::Contains("database.pragmas"));
+  std::filesystem::remove(root / "database.pragmas");
   CHECK(run(changed, 2) == "");
 }
 

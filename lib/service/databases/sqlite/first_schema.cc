@@ -61,8 +61,10 @@ absl::Status FirstSchema::SetUp() {
   if (options_->set_up) {
     absl::Status status = options_->set_up(db_);
     if (!status.ok() && sqlite3_extended_errcode(db_) == SQLITE_CONSTRAINT_COMMITHOOK) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "SQLite: SqliteOptions::set_up must not write, and so can't set PRAGMA journal_mode: ", status.message()));
+      return absl::InvalidArgumentError(
+          absl::StrCat("SQLite: SqliteOptions::set_up must not write, and so can neither make a table, even in TEMP, "
+                       "nor set PRAGMA journal_mode or auto_vacuum: ",
+                       status.message()));
     }
     // SQLite has read the stored schema without the application's functions.
     if (status.ok()) status = ExecSqlite(db_, "PRAGMA writable_schema = RESET");
@@ -99,22 +101,24 @@ absl::Status FirstSchema::Check() {
                    options_->directory, " began with: \"", text, "\""));
 }
 
-absl::Status FirstSchema::CheckPragmas(bool has_note, bool accepts_change) {
+absl::Status FirstSchema::CheckPragmas(bool has_note) {
   if (options_->migrations.empty()) return absl::OkStatus();
   const std::string path = options_->directory + "/database.pragmas";
   const std::optional<std::string> stored = ReadPragmasFile(path);
   if (stored == pragmas_) return absl::OkStatus();
-  const bool is_change = has_note && stored.has_value();
-  // A member must start on a full disk too. It then goes without this guard.
-  if (!is_change || accepts_change) WritePragmasFile(path, pragmas_).IgnoreError();
-  if (!is_change) return absl::OkStatus();
+  if (!has_note || !stored.has_value()) {
+    // A member must start on a full disk too. It then goes without this guard.
+    WritePragmasFile(path, pragmas_).IgnoreError();
+    return absl::OkStatus();
+  }
   return absl::FailedPreconditionError(absl::StrCat(
       "SQLite: SqliteOptions::set_up leaves these pragmas on: [", pragmas_, "], and the database in ",
       options_->directory, " has run with [", *stored,
       "]. Members restart at different offsets, and would differ. If the others have run with those too, keep set_up "
       "as it was, and switch the pragma in a migration (docs/manual/sqlite.md). If this member alone has, its state "
       "may be wrong. ",
-      UnlessLastCopy("set its data directory and its database aside, and start it empty")));
+      UnlessLastCopy("set its data directory and its database aside, and start it empty"),
+      ". To overrule this check, remove ", path));
 }
 
 absl::Status FirstSchema::Remember() {

@@ -28,8 +28,8 @@ class FirstSchema {
   absl::Status SetUp();
   // For each Open.
   absl::Status Check();
-  // For each Open. FailedPrecondition if set_up has changed a pragma. With `accepts_change`, only once.
-  absl::Status CheckPragmas(bool has_note, bool accepts_change);
+  // For each Open. FailedPrecondition if set_up has changed a pragma.
+  absl::Status CheckPragmas(bool has_note);
   // For each Commit, in its transaction.
   absl::Status Remember();
   // As OpenedDatabase::has_data.

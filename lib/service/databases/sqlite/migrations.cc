@@ -42,6 +42,14 @@ absl::Status SqliteMigrations::CheckProgramHas(int32_t number, absl::string_view
         absl::StrCat("SQLite: the quorum has migration ", number, ", which this program lacks: run a newer one"));
   }
   if (options_->migrations[number - 1] == text) return absl::OkStatus();
+  const MigrationText own(options_->migrations[number - 1]);
+  const MigrationText logged(text);
+  if (own.sql == logged.sql && own.has_rules_2 != logged.has_rules_2) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("SQLite: this program has edited migration ", number, ", which the quorum has applied under the ",
+                     logged.has_rules_2 ? "second rules. Keep SqliteOptions::rules_2_from as it was"
+                                        : "first rules. Let SqliteOptions::rules_2_from name a new migration"));
+  }
   return absl::FailedPreconditionError(
       absl::StrCat("SQLite: this program has edited migration ", number,
                    ". Make the change in a new one, and keep the text that the quorum has applied: \"", text, "\""));
