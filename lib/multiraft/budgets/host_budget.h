@@ -49,6 +49,7 @@ class HostBudget final : public quorum::HostResources {
 
   void Await(quorum::Work work, quorum::ShareTaker take);
   [[nodiscard]] bool is_full() const { return disk_.is_full(); }
+  [[nodiscard]] bool HasRoomForDigest(uint64_t padding) const { return disk_.HasRoomForDigest(padding); }
   [[nodiscard]] bool LacksDisk();  // Vitals::lacks_disk
   void NotePeers(const std::vector<Witness>& peers);
   void Describe(HostDescription* out) const;

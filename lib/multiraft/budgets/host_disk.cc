@@ -110,6 +110,8 @@ uint64_t HostDisk::RoomForCleaner() {
   return FreeAbove(kLeftByCleaner);
 }
 
+bool HostDisk::HasRoomForDigest(uint64_t padding) const { return FreeAbove(kLeftByCleaner) >= padding; }
+
 // Even a full host makes one copy at a time, because a group can't move away without it.
 uint64_t HostDisk::CopiesThatFit(uint64_t bytes) const {
   if (FreeAbove(kLeftBySnapshots) == 0) return 0;

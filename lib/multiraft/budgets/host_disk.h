@@ -8,7 +8,7 @@
 //   1 reserve           refuses proposals that free no space, downloads nothing, and hands its leaders over
 //   1/2 reserve         takes only the quorums' own records
 //   3/8 reserve         writes no snapshot or checkpoint
-//   1/8 reserve         copies nothing in the log; votes, voters and deletions have the rest
+//   1/8 reserve         copies nothing in the log, and puts off its digests; votes, voters and deletions have the rest
 //
 // Thread-safe.
 #ifndef QUORATE_MULTIRAFT_BUDGETS_HOST_DISK_H_
@@ -50,6 +50,7 @@ class HostDisk {
   absl::Status Admit(uint64_t bytes, bool frees_space);
   absl::Status TakeForSnapshot(uint64_t bytes);
   [[nodiscard]] uint64_t RoomForCleaner();
+  [[nodiscard]] bool HasRoomForDigest(uint64_t padding) const;
   // How many snapshots or checkpoints of that size may be under way. 0 bytes: the size is unknown.
   [[nodiscard]] uint64_t CopiesThatFit(uint64_t bytes) const;
 

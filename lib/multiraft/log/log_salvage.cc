@@ -16,8 +16,6 @@
 namespace quorate::multiraft {
 namespace {
 
-constexpr size_t kPaddingBytes = 2 * storage::kBlockBytes;
-
 // Gathers what the readable blocks know about the gaps.
 class Findings {
  public:

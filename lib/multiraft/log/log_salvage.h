@@ -20,6 +20,7 @@
 #include "multiraft/log/log_entries.h"
 #include "quorate/log_sink.h"
 #include "storage/file_log_repair.h"
+#include "storage/layout.h"
 
 namespace quorate::multiraft {
 
@@ -29,6 +30,7 @@ class Digest {
   // A digest is written after so many bytes, or this long after the first of them.
   static constexpr uint64_t kAfterBytes = 256u << 10;
   static constexpr absl::Duration kAfterTime = absl::Seconds(1);
+  static constexpr size_t kPaddingBytes = 2 * storage::kBlockBytes;
 
   // Call it for each block, in the log's order.
   void Note(Offset block, absl::string_view entries);

@@ -171,10 +171,17 @@ void SharedLog::SealGathered() {
   Seal(std::exchange(gathered_, {}));
   gathered_.reserve(std::min(size + kBlockSumBytes, kBlockBytesWanted));
   if (digest_.uncovered_bytes() >= Digest::kAfterBytes) return SealDigest();
-  if (std::exchange(is_digest_due_, true)) return;
+  if (!std::exchange(is_digest_due_, true)) WriteDigestLater();
+}
+
+// M-180: a digest's padding is some seventy times as large as a vote, and would use up the room that is kept for votes.
+void SharedLog::WriteDigestLater() {
   parts_.timer->PostAt(parts_.clock->Now() + Digest::kAfterTime, [this] {
+    const bool fits = parts_.has_room(Digest::kPaddingBytes);
     Change change(*this);
-    if (change.status().ok()) change.WriteDigest();
+    if (!change.status().ok()) return;
+    if (!fits) return WriteDigestLater();
+    change.WriteDigest();
     is_digest_due_ = false;
   });
 }

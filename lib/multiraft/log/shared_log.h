@@ -51,6 +51,8 @@ class SharedLog {
     Executor* timer = nullptr;  // must run nothing after Close
     std::shared_ptr<LogSink> log_sink = {};
     absl::AnyInvocable<void(const absl::Status&)> on_failure = {};  // runs once
+    // Whether that many bytes fit on the disk beside Sizes::next_digest. Runs on `timer`.
+    absl::AnyInvocable<bool(uint64_t)> has_room = [](uint64_t) { return true; };
   };
   struct Usage {
     uint64_t disk_bytes = 0;
@@ -63,7 +65,7 @@ class SharedLog {
     std::atomic<uint64_t> packed{0};       // the live entries with their digests: what a copy of them takes
     std::atomic<uint64_t> files{0};        // the blocks on disk, and those on their way
     std::atomic<uint64_t> logged{0};       // all blocks since the start
-    std::atomic<uint64_t> next_digest{0};  // it is written whatever room is left
+    std::atomic<uint64_t> next_digest{0};  // a start or a stop writes it, whatever room is left
     std::atomic<uint64_t> largest_entry{0};
   };
 
@@ -128,6 +130,7 @@ class SharedLog {
   void CountFiles() { sizes_.files = blocks_.bytes() + backlog(); }
   void SealGathered();
   void SealDigest();
+  void WriteDigestLater();
   void Flush();
   void StartWrite();
   void OnWritten(const absl::Status& written);

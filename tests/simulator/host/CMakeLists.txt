@@ -26,8 +26,10 @@ quorate_timeout("host_simulator_large_push;host_simulator_taken_disk" 600)
 quorate_timeout("host_simulator;host_simulator_fetches;host_simulator_long;host_simulator_mutants" 600)
 
 add_test(NAME host_simulator_coordination COMMAND quorate-host-sim --coordination --first 1 --last 3 --twice)
-set_tests_properties(host_simulator_coordination PROPERTIES LABELS simulator)
-quorate_timeout(host_simulator_coordination 600)
+# In this seed, a host goes on voting in the last eighth of its reserve, which has no room for a digest each second.
+add_test(NAME host_simulator_last_eighth COMMAND quorate-host-sim --coordination --first 174)
+set_tests_properties(host_simulator_coordination host_simulator_last_eighth PROPERTIES LABELS simulator)
+quorate_timeout("host_simulator_coordination;host_simulator_last_eighth" 600)
 
 add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
 add_test(NAME host_simulator_slow_voter COMMAND quorate-host-sim --sick --first 7349)
