@@ -167,6 +167,17 @@ TEST_CASE("A test quorum wipes disks, but not those that its majority needs", "[
   CHECK_FALSE(std::filesystem::exists(std::filesystem::path(folders[1]).parent_path()));
 }
 
+TEST_CASE("A test quorum counts a refilled disk also while its member has no leader", "[test_quorum]") {
+  const auto quorum = TestQuorum::Create(3, WithLetters).value();
+  REQUIRE(quorum->WipeDisk(1).ok());
+  REQUIRE(quorum->Start(1).ok());
+  quorum->Kill(2);
+  quorum->Kill(3);
+  const auto has_no_leader = [&] { return !quorum->member(1)->node()->Describe().not_ready.empty(); };
+  REQUIRE(testing::WaitUntil(has_no_leader, absl::Seconds(60)));
+  CHECK(quorum->WipeDisk(2).ok());
+}
+
 TEST_CASE("The sole member of a test quorum keeps its port while it is down, and can restart empty", "[test_quorum]") {
   const auto quorum = TestQuorum::Create(1, WithLetters).value();
   const uint16_t port = quorum->servers().front().port;

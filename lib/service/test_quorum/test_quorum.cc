@@ -202,11 +202,12 @@ class TestQuorumImpl final : public TestQuorum {
   absl::Status Reconnect(int id) override { return SetIsolated(id, false); }
 
   absl::Status WaitUntilInSync() override {
-    return Await([this] {
+    return Await([this]() QUORATE_REQUIRES(changes_) {
       const std::vector<int> reachable = Reachable();
       if (reachable.empty()) return absl::UnavailableError("all members are down or isolated");
       for (const int id : reachable) {
         if (absl::Status ready = member(id)->WaitUntilReady(kTestQuorumCheck); !ready.ok()) return ready;
+        SeatOf(id).is_wiped = false;  // HasData can't see this once the member has lost its leader
       }
       return absl::OkStatus();
     });
@@ -283,7 +284,8 @@ class TestQuorumImpl final : public TestQuorum {
 
   std::unique_ptr<TestIncarnation> Take(int id) QUORATE_REQUIRES(changes_) {
     if (!IsMember(id)) return nullptr;
-    HasData(id);  // the last chance to see that a wiped member has caught up
+    // This is the last chance to see that a wiped member has caught up, because it may now lose its leader.
+    for (int each = 1; each <= size_; ++each) HasData(each);
     const MutexLock lock(runs_);
     return std::move(SeatOf(id).run);
   }
