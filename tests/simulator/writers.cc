@@ -78,6 +78,13 @@ class WritersRun {
         deployment_(DrawWritersDeployment(random_)),
         quorum_(&scheduler_, seed, deployment_, options) {}
 
+  // The databases end after their members, and before the disks on which they have files.
+  ~WritersRun() {
+    clients_.clear();
+    for (int i = 0; i < all_; ++i) quorum_.Kill(i, absl::ZeroDuration());
+    databases_.clear();
+  }
+
   RunResult Go() {
     const Instant began = scheduler_.now();
     const bool sessions_expire = Below(4) == 0;
