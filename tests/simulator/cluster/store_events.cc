@@ -269,9 +269,13 @@ class StoreEvents {
     const auto is_lost = [this](const PartitionId& id) { return store_.HasLostMajority(id); };
     if (std::ranges::none_of(store_.Partitions(), is_lost)) return;
     cluster_.RunFor(absl::Seconds(20));  // longer than a majority of founders waits for the others
+    // A new leader whose voters answer, but can't fetch, resigns only after 33 s (Timing::FutileTerm on a host).
+    const auto lacks_remedy = [&](const PartitionId& id) { return is_lost(id) && !NamesRecovery(id); };
+    for (int s = 20; s < 33 && std::ranges::any_of(store_.Partitions(), lacks_remedy); ++s)
+      cluster_.RunFor(absl::Seconds(1));
     if (report_.failed()) return;
     for (const PartitionId& id : store_.Partitions()) {
-      if (is_lost(id) && !NamesRecovery(id))
+      if (lacks_remedy(id))
         return report_.Violate("recovers", "no problem names the remedy for " + store_.ledger().At(id).name);
       if (!is_lost(id)) continue;
       const QuorumDescription* const best = store_.BestView(id);
