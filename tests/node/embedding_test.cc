@@ -233,7 +233,8 @@ TEST_CASE("A member's readiness and min.insync.replicas follow the configured nu
   CHECK_FALSE(node::PlanMember(with_two_replicas(3)).value().node.properties.contains("min.insync.replicas"));
   ClusterMemberOptions by_property = shop.Options(1, 3);
   by_property.configure = [](NodeOptions& node) { node.properties["default.replication.factor"] = "2"; };
-  CHECK(node::PlanMember(std::move(by_property)).value().node.default_replication_factor == 2);
+  const auto planned = node::PlanMember(std::move(by_property)).value();
+  CHECK(planned.node.default_replication_factor == 2);
   const auto member = ClusterMember::Open(with_two_replicas(1)).value();
   const auto says_why = [&] { return absl::StrContains(member->WaitUntilReady({}).message(), "needs 2 brokers"); };
   CHECK(testing::WaitUntil(says_why, kLongWait));
