@@ -396,6 +396,47 @@ TEST_CASE("SQLite's settings show what set_up has done, and nothing of the data"
   CHECK(changed.contains("function mine/2"));
 }
 
+TEST_CASE("A record that drops a full-text index's content has one verdict, whether or not the index was searched") {
+  const std::string tables = R"(
+      CREATE TABLE notes (body); INSERT INTO notes VALUES ('tea');
+      CREATE VIRTUAL TABLE idx USING fts4 (content=notes); INSERT INTO idx (idx) VALUES ('rebuild'))";
+  const std::string search = "SELECT count(*) FROM idx WHERE idx MATCH 'tea'";
+  const std::string replace = R"(client:DROP TABLE notes; CREATE TABLE notes (title, body);
+      INSERT INTO notes VALUES ('green', 'tea'); INSERT INTO idx (idx) VALUES ('rebuild'))";
+  const std::string record = GENERATE_COPY(as<std::string>(), "client:DROP TABLE notes; DROP TABLE idx", replace);
+  const testing::TempDir root;
+  SqlReplica searched(root / "searched", tables), other(root / "other", tables);
+  // The last record makes SQLite roll back, so that the others are applied again.
+  const SqlTexts records = {"SELECT 1", record, "INSERT OR ROLLBACK INTO notes (rowid) VALUES (1)"};
+  for (SqlReplica* replica : {&searched, &other}) REQUIRE(replica->Write("SELECT 1") == "1");
+  REQUIRE(searched.Read(search) == "1");
+  CHECK(searched.ApplyAll(records) == other.ApplyAll(records));
+  CHECK(searched.Conclude("") == other.Conclude(""));
+  CHECK(searched.Digest() == other.Digest());
+}
+
+TEST_CASE("The second rules refuse a table to which SQLite gives a random column name") {
+  const testing::TempDir root;
+  const std::string five = "CREATE TABLE IF NOT EXISTS main.Five AS SELECT * FROM t a, t b, t c, t d, t e";
+  const std::string six = "CREATE TABLE six AS SELECT * FROM t a, t b, t c, t d, t e, t f";
+  SecondRules replica(root.path(), "CREATE TABLE t (id)", "");
+  const std::string marked = replica.DescribeDatabaseProgram().migrations[1];
+  CHECK_THAT(replica.Migrate(2, marked + six), matchers::Contains("refused") && matchers::Contains("named id"));
+  REQUIRE(replica.Migrate(2) == "");
+  for (const char* caller : {"", "client:"}) {
+    CHECK(replica.Write(caller + five) == "");
+    CHECK_THAT(replica.Write(caller + six), matchers::Contains("refused") && matchers::Contains("named id"));
+  }
+  CHECK(replica.Write("CREATE TABLE slots (\"9:4\", \"9:30\")") == "");
+}
+
+TEST_CASE("Records sort without worker threads, whose timing would order the ties") {
+  const testing::TempDir root;
+  SqlReplica replica({.directory = root.path(), .migrations = {""}, .set_up = SetUpWith("PRAGMA threads = 4")});
+  REQUIRE(replica.Open().ok());
+  CHECK(replica.Read("PRAGMA threads") == "0");
+}
+
 TEST_CASE("A member logs its database's warnings, each once") {
   struct Lines final : LogSink {
     [[nodiscard]] bool Enabled(LogLevel level) const override { return level == LogLevel::kWarning; }

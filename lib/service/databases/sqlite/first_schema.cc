@@ -70,6 +70,8 @@ absl::Status FirstSchema::SetUp() {
     if (status.ok()) status = ExecSqlite(db_, "PRAGMA writable_schema = RESET");
     if (!status.ok()) return status;
   }
+  // With worker threads, timing decides the order of a large sort's ties.
+  sqlite3_limit(db_, SQLITE_LIMIT_WORKER_THREADS, 0);
   pragmas_ = SqlPragmasThatAreOn(db_);
   const absl::StatusOr<SqlRows> used =
       QuerySqlite(db_, "SELECT 1 FROM sqlite_schema WHERE name != 'quorate_note' UNION SELECT 1 FROM quorate_note");

@@ -9,15 +9,6 @@
 namespace quorate::databases {
 namespace {
 
-// The table of a CREATE TABLE, a DROP TABLE or an ALTER TABLE, and the tokens after it. Empty for other statements.
-std::vector<std::string> FromSqlTableOn(const std::vector<std::string>& tokens) {
-  if (tokens.size() < 3 || tokens[1] != "table") return {};
-  auto name = tokens.begin() + 2;
-  if (*name == "if") name = std::find(name, tokens.end() - 1, "exists") + 1;
-  if (tokens.end() - name > 2 && name[1] == ".") name += 2;
-  return {name, tokens.end()};
-}
-
 bool RenamesSqlTable(const std::vector<std::string>& rest) {
   return rest.size() == 4 && rest[1] == "rename" && rest[2] == "to";
 }

@@ -1,9 +1,13 @@
 #include "service/databases/sqlite/permissions.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "service/databases/sqlite/connection.h"
 #include "service/databases/sqlite/functions.h"
 #include "service/databases/sqlite/settings.h"
 #include "service/databases/sqlite/tokens.h"
@@ -146,6 +150,29 @@ void CheckSqlStatement(SqlScope& scope, sqlite3_stmt* statement) {
     if (is_referenced && IsLibrarysTable(name)) DenySql(scope, "a foreign key to ", name);
     is_referenced = token == "references";
   }
+}
+
+// CREATE TABLE AS numbers the columns of one name from :1 to :4, and gives further ones a random number.
+bool CheckMadeTable(SqlScope& scope, sqlite3_stmt* statement) {
+  if (!scope.has_rules_2 || scope.keyword != "create") return true;
+  const std::vector<std::string> rest = FromSqlTableOn(SqlTokens(sqlite3_sql(statement)));
+  if (rest.size() < 2 || rest[1] != "as") return true;
+  const std::string text = absl::StrCat("SELECT * FROM ", QuotedSqlName(SqlName(rest[0])));
+  const SqliteStatement columns = PrepareSqlite(sqlite3_db_handle(statement), text.c_str());
+  if (columns == nullptr) return false;
+  std::set<std::string> used_up;
+  for (int i = 0; i < sqlite3_column_count(columns.get()); ++i) {
+    const std::string name = absl::AsciiStrToLower(absl::NullSafeStringView(sqlite3_column_name(columns.get(), i)));
+    const size_t colon = name.rfind(':');
+    uint32_t number = 0;
+    if (colon == std::string::npos || !absl::SimpleAtoi(name.substr(colon + 1), &number)) continue;
+    const std::string stem = name.substr(0, colon);
+    if (number == 4) used_up.insert(stem);
+    if (number > 4 && used_up.contains(stem)) {
+      scope.Refuse(absl::StrCat("more than five columns are named ", stem, ", so one gets a random name; use AS"));
+    }
+  }
+  return true;
 }
 
 // A pragma may act while it is prepared, even behind EXPLAIN. So only the text is looked at.

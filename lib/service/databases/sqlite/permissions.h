@@ -20,6 +20,10 @@ int AuthorizeSql(SqlScope& scope, int action, const char* first, const char* sec
 // Refuses the scope for what an authorizer can't see in a prepared statement.
 void CheckSqlStatement(SqlScope& scope, sqlite3_stmt* statement);
 
+// Refuses the scope if `statement`, which has just run, has made a table with a random column name. Returns false if
+// the connection has an error.
+bool CheckMadeTable(SqlScope& scope, sqlite3_stmt* statement);
+
 // For a statement outside of a scope. Fails if it could change what later records do on this connection.
 absl::Status CheckKeepsConnection(const std::string& text);
 

@@ -53,6 +53,7 @@ void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
   const bool writes = scope.kind != SqlScope::Kind::kRead;
   if (scope.has_rules_2) scope.fault.Update(ForgetChangedRtrees());
   if (writes) scope.fault.Update(ReadSchemaIfDue());
+  if (scope.kind == SqlScope::Kind::kRecord) scope.fault.Update(FindBorrowedColumns(scope));
   // changes() and last_insert_rowid() begin at 0. Only a statement can set the former.
   if (writes) scope.fault.Update(RunOwn("DELETE FROM main.quorate_note WHERE id = 0"));
   if (!scope.fault.ok()) return;
@@ -89,6 +90,18 @@ absl::Status SqlRunner::ForgetChangedRtrees() {
   return has_any.status();
 }
 
+absl::Status SqlRunner::FindBorrowedColumns(SqlScope& scope) {
+  if (!has_borrowed_columns_.has_value()) {
+    const absl::StatusOr<bool> has_any = FindsOwn(
+        "SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table' "
+        "AND instr(lower(sql), 'fts4') AND instr(lower(sql), 'content')");
+    if (!has_any.ok()) return has_any.status();
+    has_borrowed_columns_ = *has_any;
+  }
+  scope.has_borrowed_columns = *has_borrowed_columns_;
+  return absl::OkStatus();
+}
+
 // Release 1.0 never does this, and it changes what an R-tree does next. So it must not happen without need.
 absl::Status SqlRunner::ReconnectVirtualTables() {
   if (!may_have_configured_) return absl::OkStatus();
@@ -101,6 +114,7 @@ absl::Status SqlRunner::ReconnectVirtualTables() {
 
 void SqlRunner::ForgetSchema() {
   must_read_schema_ = true;
+  has_borrowed_columns_.reset();
   ForgetStatements();
 }
 
@@ -178,7 +192,7 @@ bool SqlRunner::Step(sqlite3_stmt* statement, OnRow on_row) {
     if (SqliteCode(db_) == SQLITE_NOMEM) return false;  // the row lacks a value
     if (scope_ != nullptr && !scope_->verdict().ok()) return true;
   }
-  return code == SQLITE_DONE;
+  return code == SQLITE_DONE && (scope_ == nullptr || CheckMadeTable(*scope_, statement));
 }
 
 absl::Status SqlRunner::RunOne(const std::string& text, Bind bind, OnRow on_row) {

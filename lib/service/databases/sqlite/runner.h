@@ -5,6 +5,7 @@
 #ifndef QUORATE_SERVICE_DATABASES_SQLITE_RUNNER_H_
 #define QUORATE_SERVICE_DATABASES_SQLITE_RUNNER_H_
 
+#include <optional>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -60,6 +61,7 @@ class SqlRunner {
   absl::Status InstallRules();
   absl::Status ReadSchemaIfDue();
   absl::Status ForgetChangedRtrees();
+  absl::Status FindBorrowedColumns(SqlScope& scope);
   [[nodiscard]] bool IsMistakeInScope() const;
   void ForgetStatements();
   absl::StatusOr<SqliteStatement> PrepareOne(const std::string& text);
@@ -76,6 +78,7 @@ class SqlRunner {
   bool must_read_schema_ = false;
   bool may_have_configured_ = true;  // a full-text index, since the virtual tables were connected
   bool may_have_changed_rtree_ = false;
+  std::optional<bool> has_borrowed_columns_;  // see SqlScope; unknown after a change of the schema
   ExtendedSqlCodes codes_;
   SqlFunctions functions_;
   // SQLite authorizes a statement when it is prepared, so a record can't use one that a read has left.

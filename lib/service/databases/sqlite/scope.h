@@ -49,6 +49,7 @@ struct SqlScope {
   std::string keyword = {};            // of the running statement; empty for those on the application's own handles
   bool is_from_client = false;
   bool changes_schema = false;
+  bool has_borrowed_columns = false;              // at its start, an FTS4 index may have those of another table
   uint64_t file_failures = SqliteFileFailures();  // at its start
   bool has_rolled_back = false;                   // to a savepoint of the application's
   bool is_count_close = false;                    // the verdict needs an exact count of steps

@@ -82,6 +82,14 @@ std::string SqlName(const std::string& token) {
   return token.starts_with('\'') ? absl::AsciiStrToLower(token.substr(1)) : token;
 }
 
+std::vector<std::string> FromSqlTableOn(const std::vector<std::string>& tokens) {
+  if (tokens.size() < 3 || tokens[1] != "table") return {};
+  auto name = tokens.begin() + 2;
+  if (*name == "if") name = std::find(name, tokens.end() - 1, "exists") + 1;
+  if (tokens.end() - name > 2 && name[1] == ".") name += 2;
+  return {name, tokens.end()};
+}
+
 bool IsSqlWord(const char* word, std::initializer_list<const char*> words) {
   return word != nullptr &&
          std::any_of(words.begin(), words.end(), [word](const char* one) { return sqlite3_stricmp(word, one) == 0; });

@@ -23,6 +23,8 @@ std::vector<std::vector<std::string>> SqlStatements(const char* text);
 std::string FirstSqlToken(const char* text);
 // A token that stands where only a name can, in lower case. SQLite takes a string for a name there.
 std::string SqlName(const std::string& token);
+// The table of a CREATE TABLE, a DROP TABLE or an ALTER TABLE, and the tokens after it. Empty for other statements.
+std::vector<std::string> FromSqlTableOn(const std::vector<std::string>& tokens);
 
 // Ignores case, as SQLite does. `word` may be null.
 bool IsSqlWord(const char* word, std::initializer_list<const char*> words);

@@ -27,6 +27,21 @@ bool HasSqlCounters(sqlite3* db) {
 
 }  // namespace
 
+bool SharedTransaction::Attempt::Refine(const SqlScope& scope) {
+  // An FTS4 index reads its content table's columns when it connects, which any earlier read may have made it do. That
+  // matters once the record has dropped the table.
+  if (scope.changes_schema && scope.has_borrowed_columns && !reconnects) {
+    reconnects = true;
+  } else if (scope.is_count_close && steps == Steps::kRough) {
+    steps = Steps::kExact;
+  } else if (scope.lacks_rowids && scope.kind == SqlScope::Kind::kRecord && !rewinds_counters) {
+    rewinds_counters = true;
+  } else {
+    return false;
+  }
+  return true;
+}
+
 absl::Status SharedTransaction::Begin() {
   return IsInTransaction(db_) ? absl::OkStatus() : runner_->RunOwn("BEGIN IMMEDIATE");
 }
@@ -55,7 +70,7 @@ absl::Status SharedTransaction::ApplyToVerdict(const CommittedRecord& record, Re
     const absl::StatusOr<Ending> ending = ApplyWhole(record, rules, &attempt);
     if (!ending.ok()) return ending.status();
     if (*ending == Ending::kApplied) {
-      kept_.push_back({record.offset, record.epoch, record.time, std::string(record.data), attempt.rewinds_counters});
+      kept_.push_back({record.offset, record.epoch, record.time, std::string(record.data), attempt});
     }
     absl::Status status = IsInTransaction(db_) ? absl::OkStatus() : Repeat(record, rules);
     if (!status.ok() || *ending != Ending::kOpen) return status;
@@ -64,7 +79,7 @@ absl::Status SharedTransaction::ApplyToVerdict(const CommittedRecord& record, Re
 }
 
 absl::Status SharedTransaction::BeginRecord(const Attempt& attempt) {
-  if (attempt.steps == Attempt::Steps::kExact) runner_->ForgetSchema();
+  if (attempt.steps == Attempt::Steps::kExact || attempt.reconnects) runner_->ForgetSchema();
   absl::Status marked = runner_->RunOwn("SAVEPOINT quorate_record");
   if (!marked.ok() || !attempt.rewinds_counters || !HasSqlCounters(db_)) return marked;
   // Without its counter, a table goes on after its largest rowid.
@@ -125,11 +140,7 @@ absl::StatusOr<SharedTransaction::Ending> SharedTransaction::ApplyWhole(const Co
   is_early ? call() : runner_->Within(scope, call);
 
   if (!scope.fault.ok()) return scope.fault;
-  const bool must_count = scope.is_count_close && attempt->steps == Attempt::Steps::kRough;
-  const bool must_rewind = scope.lacks_rowids && !is_early && !attempt->rewinds_counters;
-  if (must_count || must_rewind) {
-    if (must_count) attempt->steps = Attempt::Steps::kExact;
-    if (!must_count) attempt->rewinds_counters = true;
+  if (attempt->Refine(scope)) {
     if (absl::Status undone = UndoRecord(/*has_changed_rows=*/true); !undone.ok()) return undone;
     return Ending::kOpen;
   }
@@ -157,7 +168,8 @@ absl::Status SharedTransaction::Repeat(const CommittedRecord& culprit, RecordRul
   runner_->ForgetSchema();
   if (absl::Status begun = Begin(); !begun.ok()) return begun;
   for (const KeptRecord& kept : kept_) {
-    Attempt attempt{Attempt::Steps::kKnownToFit, kept.rewinds_counters};
+    Attempt attempt = kept.attempt;
+    attempt.steps = Attempt::Steps::kKnownToFit;
     const absl::StatusOr<Ending> ending =
         ApplyWhole({kept.offset, kept.epoch, kept.data, nullptr, kept.time}, rules, &attempt);
     if (!ending.ok()) return ending.status();

@@ -48,8 +48,12 @@ class SharedTransaction {
  private:
   struct Attempt {
     enum class Steps { kRough, kExact, kKnownToFit };
+    // Becomes the next attempt, if this one has left the verdict of `scope` open.
+    bool Refine(const SqlScope& scope);
+
     Steps steps = Steps::kRough;  // see step_limit.h
     bool rewinds_counters = false;
+    bool reconnects = false;  // it finds the virtual tables as after a restart
   };
   enum class Ending { kApplied, kRefused, kOpen };
   struct KeptRecord {
@@ -57,7 +61,7 @@ class SharedTransaction {
     Epoch epoch;
     absl::Time time;
     std::string data;
-    bool rewinds_counters;
+    Attempt attempt;
   };
 
   absl::Status ApplyToVerdict(const CommittedRecord& record, RecordRules rules);
