@@ -336,6 +336,7 @@ TEST_CASE("A database notices that set_up has changed a pragma") {
   const char* const changed = "PRAGMA recursive_triggers = ON";
   CHECK(run("", 2) == "");
   CHECK(run("PRAGMA cache_size = 9", 2) == "");
+  CHECK_THAT(run("PRAGMA case_sensitive_like = OFF", 2), matchers::Contains("like()"));
   CHECK_THAT(run(changed, 2), matchers::Contains("FAILED_PRECONDITION") && matchers::Contains("recursive_triggers"));
   CHECK_THAT(run(changed, INT32_MAX),
              matchers::Contains("FAILED_PRECONDITION") && matchers::Contains("database.pragmas"));
@@ -428,6 +429,39 @@ TEST_CASE("The second rules refuse a table to which SQLite gives a random column
     CHECK_THAT(replica.Write(caller + six), matchers::Contains("refused") && matchers::Contains("named id"));
   }
   CHECK(replica.Write("CREATE TABLE slots (\"9:4\", \"9:30\")") == "");
+}
+
+TEST_CASE("The second rules refuse FTS4's automerge, and a pragma that the connection would keep") {
+  const testing::TempDir root;
+  const std::string tables =
+      "CREATE VIRTUAL TABLE Idx USING fts4 (a); CREATE TABLE own (a); CREATE TABLE own_stat (id INTEGER PRIMARY KEY)";
+  const std::string merge = "INSERT INTO idx (idx) VALUES ('automerge=2')";
+  const std::string stop = "INSERT INTO idx (idx) VALUES ('automerge=0')";
+  SecondRules replica(root.path(), tables, "");
+  for (const std::string& text : {merge, stop, std::string("PRAGMA temp.user_version = 5")})
+    CHECK(replica.Write(text) == "");
+  const std::string marked = replica.DescribeDatabaseProgram().migrations[1];
+  CHECK_THAT(replica.Migrate(2, marked + merge), matchers::Contains("refused") && matchers::Contains("automerge"));
+  REQUIRE(replica.Migrate(2) == "");
+  CHECK_THAT(replica.Write(merge), matchers::Contains("refused") && matchers::Contains("automerge"));
+  CHECK(replica.Write(stop) == "");
+  CHECK(replica.Write("INSERT INTO own_stat VALUES (2)") == "");
+  CHECK_THAT(replica.Write("client:PRAGMA TEMP.user_version"), matchers::Contains("refused"));
+  CHECK(replica.Write("client:PRAGMA user_version = 5") == "");
+}
+
+TEST_CASE("No table can hide a pragma's function that the adapter needs") {
+  const testing::TempDir root;
+  SecondRules replica(root.path(), "CREATE TABLE t (a)", "");
+  CHECK_THAT(replica.Write("client:CREATE TABLE pragma_function_list (a)"), matchers::Contains("refused"));
+  REQUIRE(replica.Migrate(2) == "");
+  for (const char* text :
+       {"client:CREATE VIEW Pragma_Table_List AS SELECT 1", "client:ALTER TABLE t RENAME TO 'pragma_quick_check'",
+        "client:CREATE VIRTUAL TABLE pragma_user_version USING fts5 (a)"}) {
+    CHECK_THAT(replica.Write(text), matchers::Contains("refused") && matchers::Contains("the name"));
+  }
+  CHECK(replica.Write("client:CREATE TABLE pragma_notes (a)") == "");
+  CHECK(replica.Write("client:SELECT name FROM pragma_table_xinfo('t')") == "a");
 }
 
 TEST_CASE("Records sort without worker threads, whose timing would order the ties") {

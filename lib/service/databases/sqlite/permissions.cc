@@ -34,6 +34,14 @@ bool IsMembersOwnTable(const char* name) {
                           "pragma_data_version", "pragma_page_size"});
 }
 
+// The adapter reads these functions, and a table of the same name would hide one. With the first, 1.0 couldn't start.
+bool HidesPragma(const SqlScope& scope, const char* name) {
+  return IsSqlWord(name, {"pragma_function_list"}) ||
+         (scope.has_rules_2 &&
+          IsSqlWord(name, {"pragma_application_id", "pragma_foreign_key_list", "pragma_quick_check",
+                           "pragma_table_info", "pragma_table_list", "pragma_table_xinfo", "pragma_user_version"}));
+}
+
 // The modules for full text and R-trees ask for these.
 bool IsInnerPragma(const char* name) { return IsSqlWord(name, {"data_version", "page_size"}); }
 
@@ -112,6 +120,9 @@ int AuthorizeSql(SqlScope& scope, int action, const char* first, const char* sec
     case SQLITE_FUNCTION:
       return AuthorizeFunction(scope, second);
     case SQLITE_PRAGMA:
+      // The connection would keep those values of TEMP.
+      if (scope.has_rules_2 && IsSqlWord(database, {"temp"}) && IsSqlWord(first, {"user_version", "application_id"}))
+        return DenySql(scope, "PRAGMA temp.", first);
       return AuthorizePragma(scope, first, second);
     case SQLITE_TRANSACTION:
       return is_migration && !IsSqlWord(first, {"ROLLBACK"}) ? SQLITE_IGNORE : DenySql(scope, first);
@@ -125,7 +136,11 @@ int AuthorizeSql(SqlScope& scope, int action, const char* first, const char* sec
     case SQLITE_ANALYZE:
       if (!is_migration) return DenySql(scope, "ANALYZE");
       return IsLibrarysTable(first) ? SQLITE_IGNORE : SQLITE_OK;
+    case SQLITE_CREATE_TABLE:
+    case SQLITE_CREATE_VIEW:
+      return HidesPragma(scope, first) ? DenySql(scope, "the name ", first) : SQLITE_OK;
     case SQLITE_CREATE_VTABLE:
+      if (HidesPragma(scope, first)) return DenySql(scope, "the name ", first);
       return IsMembersOwnTable(second) || scope.kind == SqlKind::kEarlyRecord ? DenySql(scope, "the module ", second)
                                                                               : SQLITE_OK;
     case SQLITE_ALTER_TABLE:
@@ -144,11 +159,14 @@ void CheckSqlStatement(SqlScope& scope, sqlite3_stmt* statement) {
   if (is_read || IsRowKeyword(scope.keyword)) return;
   if (scope.keyword == "explain") DenySql(scope, "EXPLAIN");
   bool is_referenced = false;
+  bool is_new_name = false;
   for (const std::string& token : SqlTokens(sqlite3_sql(statement))) {
     const char* const name = token.c_str() + (token.starts_with('\'') ? 1 : 0);  // SQLite takes a string as a name
     if (scope.keyword == "pragma" && IsInnerPragma(name)) DenySql(scope, "PRAGMA ", name);
     if (is_referenced && IsLibrarysTable(name)) DenySql(scope, "a foreign key to ", name);
+    if (is_new_name && HidesPragma(scope, name)) DenySql(scope, "the name ", name);
     is_referenced = token == "references";
+    is_new_name = token == "to";
   }
 }
 

@@ -14,6 +14,7 @@ namespace {
 
 constexpr size_t kClientRowsBytesMax = 64u << 20;
 constexpr size_t kSqlValueBytes = 64;  // not sizeof, which may differ between members
+constexpr int64_t kAutomergeRow = 2;   // in an FTS4 index's inner table *_stat
 
 }  // namespace
 
@@ -35,10 +36,12 @@ absl::Status SqlRunner::InstallRules() {
   const auto watch_row = [](void* self, int action, const char*, const char* table, sqlite3_int64 rowid) {
     auto& runner = *static_cast<SqlRunner*>(self);
     if (absl::EndsWithIgnoreCase(table, "_node")) runner.may_have_changed_rtree_ = true;
-    // After the largest rowid, SQLite picks new ones at random, or reports a full disk.
     SqlScope* const scope = runner.scope_;
-    if (scope == nullptr || rowid != INT64_MAX || action == SQLITE_DELETE) return;
-    scope->Refuse("the largest rowid is reserved");
+    if (scope == nullptr || action == SQLITE_DELETE) return;
+    if (scope->has_rules_2 && rowid == kAutomergeRow && absl::EndsWith(table, "_stat"))
+      scope->merge_settings.insert(table);
+    // After the largest rowid, SQLite picks new ones at random, or reports a full disk.
+    if (rowid == INT64_MAX) scope->Refuse("the largest rowid is reserved");
   };
   sqlite3_set_authorizer(db_, authorize, this);
   sqlite3_update_hook(db_, watch_row, this);
@@ -66,8 +69,28 @@ void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
     if (scope.changes_schema) ForgetSchema();
   };
   body();
+  scope_ = nullptr;
+  RefuseAutomerge(scope);
   if (scope.kind == SqlScope::Kind::kEarlyRecord && scope.clock->was_read) {
     scope.Refuse("the time can differ between members before the first migration; pass its value instead");
+  }
+}
+
+// FTS4 merges by what the whole transaction has added, and members group their records differently.
+void SqlRunner::RefuseAutomerge(SqlScope& scope) {
+  for (const std::string& table : scope.merge_settings) {
+    if (!scope.verdict().ok()) return;
+    absl::StatusOr<SqlRows> found = QuerySqlite(db_,
+                                                "SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = "
+                                                "'table' AND instr(lower(sql), 'fts') AND name || '_stat' = ?",
+                                                {table});
+    if (found.ok() && !found->empty()) {
+      found = QuerySqlite(
+          db_, absl::StrCat("SELECT 1 FROM main.", QuotedSqlName(table), " WHERE value AND rowid = ", kAutomergeRow));
+    }
+    if (!found.ok()) return Blame(scope);
+    if (!found->empty())
+      scope.Refuse("FTS4's automerge would let members differ; write 'merge=' commands, or use FTS5");
   }
 }
 
@@ -106,7 +129,7 @@ absl::Status SqlRunner::FindBorrowedColumns(SqlScope& scope) {
 absl::Status SqlRunner::ReconnectVirtualTables() {
   if (!may_have_configured_) return absl::OkStatus();
   const absl::StatusOr<bool> has_any =
-      FindsOwn("SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table'");
+      FindsOwn("SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table' AND instr(lower(sql), 'fts5')");
   if (!has_any.ok() || !*has_any) return has_any.status();
   ForgetSchema();
   return ReadSchemaIfDue();

@@ -62,6 +62,7 @@ class SqlRunner {
   absl::Status ReadSchemaIfDue();
   absl::Status ForgetChangedRtrees();
   absl::Status FindBorrowedColumns(SqlScope& scope);
+  void RefuseAutomerge(SqlScope& scope);
   [[nodiscard]] bool IsMistakeInScope() const;
   void ForgetStatements();
   absl::StatusOr<SqliteStatement> PrepareOne(const std::string& text);

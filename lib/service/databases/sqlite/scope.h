@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -55,6 +56,7 @@ struct SqlScope {
   bool is_count_close = false;                    // the verdict needs an exact count of steps
   bool lacks_rowids = false;                      // the refusal may be due to a used-up AUTOINCREMENT counter
   std::string protected_write = {};               // why a write to a virtual table's inner table couldn't be prepared
+  std::set<std::string> merge_settings = {};      // tables that may have got a value for FTS4's automerge
   TableChanges changes = {};                      // of a migration
 
   absl::Status refusal = {};  // every member meets it

@@ -1,6 +1,7 @@
 #include "service/databases/sqlite/settings.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -42,6 +43,18 @@ int64_t SqlPragmaNumber(sqlite3* db, const std::string& name) {
 std::string SqlPragmaText(sqlite3* db, const std::string& name) {
   const SqlRows rows = QuerySqlite(db, "PRAGMA main." + name).value_or(SqlRows());
   return rows.empty() ? "" : rows[0][0].ToString();
+}
+
+// The name and the number of arguments of each function that isn't SQLite's own.
+absl::StatusOr<std::set<std::string>> RegisteredSqlFunctions(sqlite3* db) {
+  const absl::StatusOr<SqlRows> rows = QuerySqlite(db, "PRAGMA function_list");
+  if (!rows.ok()) return rows.status();
+  std::set<std::string> functions;
+  for (const SqlRow& row : *rows) {
+    const bool is_builtin = row[1].integer() != 0;
+    if (!is_builtin) functions.insert(absl::StrCat(row[0].text(), "/", row[4].integer()));
+  }
+  return functions;
 }
 
 }  // namespace
@@ -92,6 +105,9 @@ std::string SqlPragmasThatAreOn(sqlite3* db) {
   };
   for (const char* name : kSwitchablePragmas) add(name);
   for (const char* name : kFixedPragmas) add(name);
+  const absl::StatusOr<std::set<std::string>> functions = RegisteredSqlFunctions(db);
+  if (functions.ok() && functions->contains("like/2"))
+    absl::StrAppend(&names, names.empty() ? "" : ",", "another like(), as from any PRAGMA case_sensitive_like");
   return names;
 }
 
@@ -112,12 +128,9 @@ absl::StatusOr<std::map<std::string, std::string>> DescribeSqlSettings(sqlite3* 
     sqlite3_db_config(db, config, -1, &value);
     settings[absl::StrCat("SQLITE_DBCONFIG_", name)] = absl::StrCat(value);
   }
-  const absl::StatusOr<SqlRows> functions =
-      QuerySqlite(db, "SELECT name, narg FROM pragma_function_list WHERE NOT builtin");
+  const absl::StatusOr<std::set<std::string>> functions = RegisteredSqlFunctions(db);
   if (!functions.ok()) return functions.status();
-  for (const SqlRow& function : *functions) {
-    settings[absl::StrCat("function ", function[0].text(), "/", function[1].integer())] = "registered";
-  }
+  for (const std::string& function : *functions) settings["function " + function] = "registered";
   return settings;
 }
 
