@@ -2,6 +2,7 @@
 #include "quorum/readers/reader_pool.h"
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <deque>
 #include <future>
@@ -81,6 +82,27 @@ struct SharedPool {
   std::deque<ReaderPool::Tenant> tenants;
   ReaderPool pool{&threads, kReadersOfHostMax};
 };
+
+TEST_CASE_METHOD(SharedPool, "Each group hears of it if their hanging jobs together hold all readers",
+                 "[readers][slow]") {
+  std::array<std::atomic<bool>, kReadersOfHostMax> has_heard = {};
+  for (size_t i = 0; i < kReadersOfHostMax; ++i) {
+    const auto on_trouble = [this, &has_heard, i] {
+      if (pool.TroubleOf(tenants[i]).hold_all_readers) has_heard[i] = true;
+    };
+    tenants.emplace_back([](absl::string_view, absl::FunctionRef<void()> call) { call(); }, on_trouble);
+  }
+  for (ReaderPool::Tenant& tenant : tenants) Block(tenant, absl::Seconds(2));
+  const auto have_all_heard = [&] {
+    return std::ranges::all_of(has_heard, [](const auto& one) { return one.load(); });
+  };
+  CHECK(Soon(have_all_heard));
+  is_released = true;
+  for (ReaderPool::Tenant& tenant : tenants) {
+    pool.Close(tenant);
+    pool.Join(tenant);
+  }
+}
 
 TEST_CASE_METHOD(SharedPool, "One group takes half of its host's readers, and all groups no more than all",
                  "[readers]") {

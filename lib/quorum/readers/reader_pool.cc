@@ -125,8 +125,8 @@ void ReaderPool::Serve(size_t reader) {
   entry->runs = false;
   const bool has_hung = entry->hangs;
   if (has_hung) {
-    --tenant.hanging_;
-    --hanging_;
+    if (--tenant.hanging_ == 0) tenant.has_blocked_pool_ = false;
+    hanging_.erase(std::ranges::find(hanging_, &tenant));
   }
   // The shutdown has revoked the job's view, so its caller should ask another member.
   if (tenant.is_closed_ && !result.ok()) result = ReadersClosed();
@@ -174,16 +174,24 @@ void ReaderPool::NoteHang(const EntryPtr& entry) {
   Tenant& tenant = *entry->tenant;
   entry->hangs = true;
   ++tenant.hanging_;
-  ++hanging_;
-  tenant.inside_.push_back(std::this_thread::get_id());
-  lock.Unlock();
-  tenant.on_trouble_();
-  Leave(tenant);
+  hanging_.push_back(&tenant);
+  // The first tenant's revocation frees a reader, so the others must learn now that they have blocked the pool.
+  const bool is_blocked = hanging_.size() >= readers_max_;
+  const std::vector<Tenant*> told = is_blocked ? hanging_ : std::vector{&tenant};
+  for (Tenant* const each : told) each->has_blocked_pool_ |= is_blocked;
+  for (Tenant* const each : told) {
+    if (std::ranges::count(hanging_, each) == 0) continue;  // only a running job keeps it alive
+    each->inside_.push_back(std::this_thread::get_id());
+    lock.Unlock();
+    each->on_trouble_();
+    Leave(*each);
+    lock.Lock();
+  }
 }
 
 ReaderPool::Trouble ReaderPool::TroubleOf(const Tenant& tenant) {
   const MutexLock lock(mutex_);
-  return {tenant.hanging_, tenant.hanging_ >= kReadersOfTenantMax || hanging_ >= readers_max_, tenant.is_overloaded_};
+  return {tenant.hanging_, tenant.hanging_ >= kReadersOfTenantMax || tenant.has_blocked_pool_, tenant.is_overloaded_};
 }
 
 // The jobs leave the queue one at a time, because a completion may destroy the node, and Join must then find the rest.

@@ -66,6 +66,7 @@ class ReaderPool {
     size_t waiting_ = 0;
     size_t running_ = 0;
     size_t hanging_ = 0;
+    bool has_blocked_pool_ = false;        // its jobs still hang, and have held all readers together with others
     bool is_overloaded_ = false;           // a job has missed its deadline, and others have waited ever since
     std::vector<std::thread::id> inside_;  // the threads that run or end one of its jobs
     std::vector<Task> when_idle_;
@@ -130,7 +131,7 @@ class ReaderPool {
   CondVar left_;
   std::list<EntryPtr> queue_ QUORATE_GUARDED_BY(mutex_);
   std::vector<Reader> readers_ QUORATE_GUARDED_BY(mutex_);
-  size_t hanging_ QUORATE_GUARDED_BY(mutex_) = 0;
+  std::vector<Tenant*> hanging_ QUORATE_GUARDED_BY(mutex_);  // once for each job
   // It keeps the deadlines, because all readers may be stuck.
   std::unique_ptr<Executor> relief_ QUORATE_GUARDED_BY(mutex_);
 };
