@@ -125,14 +125,16 @@ class RemoteMember:
     def rewind(self, _: Consumer, partitions: list[TopicPartition]) -> None:
         """Fetches the offsets itself, because librdkafka doesn't repeat that request when the coordinator moves."""
         self.orders = []
-        while True:
+        committed: list[TopicPartition] = []
+
+        def has_offsets() -> bool:
             try:
-                committed = self.consumer.committed(partitions, 5) if partitions else []
+                committed[:] = self.consumer.committed(partitions, 5) if partitions else []
             except KafkaException:
-                time.sleep(0.05)
-                continue
-            if not any(each.error for each in committed):
-                break
+                return False
+            return not any(each.error for each in committed)
+
+        wait_until("the coordinator gives the group's offsets", has_offsets)
         self.consumer.assign([TopicPartition("orders", each.partition, max(each.offset, 0)) for each in committed])
 
     def bill(self) -> None:
