@@ -94,6 +94,22 @@ struct SqlReplica : SqliteStateMachine {
   std::function<absl::Status(const CommittedRecord&)> apply;  // replaces ApplyRecord
 };
 
+// A replica that has applied `first`, and whose program has `second` under the second rules.
+struct SecondRules : SqlReplica {
+  SecondRules(const std::string& directory, const std::string& first, const std::string& second, int32_t from = 2)
+      : SqlReplica({.directory = directory, .migrations = {first, second}, .rules_2_from = from}) {
+    REQUIRE(Open().status() == absl::OkStatus());
+    REQUIRE(Migrate(1) == "");
+  }
+};
+
+inline std::function<absl::Status(sqlite3*)> SetUpWith(const char* text) {
+  return [text](sqlite3* db) {
+    const int code = sqlite3_exec(db, text, nullptr, nullptr, nullptr);
+    return code == SQLITE_OK ? absl::OkStatus() : absl::InternalError(sqlite3_errmsg(db));
+  };
+}
+
 }  // namespace quorate::databases_test
 
 #endif  // QUORATE_TESTS_SERVICE_DATABASES_SQL_REPLICA_H_

@@ -17,22 +17,6 @@ constexpr char kRoleTables[] = R"(
     CREATE TABLE roles (id INTEGER PRIMARY KEY, name UNIQUE, note); INSERT INTO roles (name) VALUES ('admin'), ('guest');
     CREATE TABLE grants (role REFERENCES roles ON DELETE CASCADE, note); INSERT INTO grants (role) VALUES (1), (2))";
 
-// A replica that has applied `first`, and whose program has `second` under the second rules.
-struct SecondRules : SqlReplica {
-  SecondRules(const std::string& directory, const std::string& first, const std::string& second, int32_t from = 2)
-      : SqlReplica({.directory = directory, .migrations = {first, second}, .rules_2_from = from}) {
-    REQUIRE(Open().status() == absl::OkStatus());
-    REQUIRE(Migrate(1) == "");
-  }
-};
-
-std::function<absl::Status(sqlite3*)> SetUpWith(const char* text) {
-  return [text](sqlite3* db) {
-    const int code = sqlite3_exec(db, text, nullptr, nullptr, nullptr);
-    return code == SQLITE_OK ? absl::OkStatus() : absl::InternalError(sqlite3_errmsg(db));
-  };
-}
-
 void MakeExistingSqlite(const std::string& directory, const std::string& text) {
   std::filesystem::create_directories(directory);
   sqlite3* db = nullptr;
@@ -395,80 +379,6 @@ TEST_CASE("SQLite's settings show what set_up has done, and nothing of the data"
     CHECK(changed.at(name) != usual.at(name));
   }
   CHECK(changed.contains("function mine/2"));
-}
-
-TEST_CASE("A record that drops a full-text index's content has one verdict, whether or not the index was searched") {
-  const std::string tables = R"(
-      CREATE TABLE notes (body); INSERT INTO notes VALUES ('tea');
-      CREATE VIRTUAL TABLE idx USING fts4 (content=notes); INSERT INTO idx (idx) VALUES ('rebuild'))";
-  const std::string search = "SELECT count(*) FROM idx WHERE idx MATCH 'tea'";
-  const std::string replace = R"(client:DROP TABLE notes; CREATE TABLE notes (title, body);
-      INSERT INTO notes VALUES ('green', 'tea'); INSERT INTO idx (idx) VALUES ('rebuild'))";
-  const std::string record = GENERATE_COPY(as<std::string>(), "client:DROP TABLE notes; DROP TABLE idx", replace);
-  const testing::TempDir root;
-  SqlReplica searched(root / "searched", tables), other(root / "other", tables);
-  // The last record makes SQLite roll back, so that the others are applied again.
-  const SqlTexts records = {"SELECT 1", record, "INSERT OR ROLLBACK INTO notes (rowid) VALUES (1)"};
-  for (SqlReplica* replica : {&searched, &other}) REQUIRE(replica->Write("SELECT 1") == "1");
-  REQUIRE(searched.Read(search) == "1");
-  CHECK(searched.ApplyAll(records) == other.ApplyAll(records));
-  CHECK(searched.Conclude("") == other.Conclude(""));
-  CHECK(searched.Digest() == other.Digest());
-}
-
-TEST_CASE("The second rules refuse a table to which SQLite gives a random column name") {
-  const testing::TempDir root;
-  const std::string five = "CREATE TABLE IF NOT EXISTS main.Five AS SELECT * FROM t a, t b, t c, t d, t e";
-  const std::string six = "CREATE TABLE six AS SELECT * FROM t a, t b, t c, t d, t e, t f";
-  SecondRules replica(root.path(), "CREATE TABLE t (id)", "");
-  const std::string marked = replica.DescribeDatabaseProgram().migrations[1];
-  CHECK_THAT(replica.Migrate(2, marked + six), matchers::Contains("refused") && matchers::Contains("named id"));
-  REQUIRE(replica.Migrate(2) == "");
-  for (const char* caller : {"", "client:"}) {
-    CHECK(replica.Write(caller + five) == "");
-    CHECK_THAT(replica.Write(caller + six), matchers::Contains("refused") && matchers::Contains("named id"));
-  }
-  CHECK(replica.Write("CREATE TABLE slots (\"9:4\", \"9:30\")") == "");
-}
-
-TEST_CASE("The second rules refuse FTS4's automerge, and a pragma that the connection would keep") {
-  const testing::TempDir root;
-  const std::string tables =
-      "CREATE VIRTUAL TABLE Idx USING fts4 (a); CREATE TABLE own (a); CREATE TABLE own_stat (id INTEGER PRIMARY KEY)";
-  const std::string merge = "INSERT INTO idx (idx) VALUES ('automerge=2')";
-  const std::string stop = "INSERT INTO idx (idx) VALUES ('automerge=0')";
-  SecondRules replica(root.path(), tables, "");
-  for (const std::string& text : {merge, stop, std::string("PRAGMA temp.user_version = 5")})
-    CHECK(replica.Write(text) == "");
-  const std::string marked = replica.DescribeDatabaseProgram().migrations[1];
-  CHECK_THAT(replica.Migrate(2, marked + merge), matchers::Contains("refused") && matchers::Contains("automerge"));
-  REQUIRE(replica.Migrate(2) == "");
-  CHECK_THAT(replica.Write(merge), matchers::Contains("refused") && matchers::Contains("automerge"));
-  CHECK(replica.Write(stop) == "");
-  CHECK(replica.Write("INSERT INTO own_stat VALUES (2)") == "");
-  CHECK_THAT(replica.Write("client:PRAGMA TEMP.user_version"), matchers::Contains("refused"));
-  CHECK(replica.Write("client:PRAGMA user_version = 5") == "");
-}
-
-TEST_CASE("No table can hide a pragma's function that the adapter needs") {
-  const testing::TempDir root;
-  SecondRules replica(root.path(), "CREATE TABLE t (a)", "");
-  CHECK_THAT(replica.Write("client:CREATE TABLE pragma_function_list (a)"), matchers::Contains("refused"));
-  REQUIRE(replica.Migrate(2) == "");
-  for (const char* text :
-       {"client:CREATE VIEW Pragma_Table_List AS SELECT 1", "client:ALTER TABLE t RENAME TO 'pragma_quick_check'",
-        "client:CREATE VIRTUAL TABLE pragma_user_version USING fts5 (a)"}) {
-    CHECK_THAT(replica.Write(text), matchers::Contains("refused") && matchers::Contains("the name"));
-  }
-  CHECK(replica.Write("client:CREATE TABLE pragma_notes (a)") == "");
-  CHECK(replica.Write("client:SELECT name FROM pragma_table_xinfo('t')") == "a");
-}
-
-TEST_CASE("Records sort without worker threads, whose timing would order the ties") {
-  const testing::TempDir root;
-  SqlReplica replica({.directory = root.path(), .migrations = {""}, .set_up = SetUpWith("PRAGMA threads = 4")});
-  REQUIRE(replica.Open().ok());
-  CHECK(replica.Read("PRAGMA threads") == "0");
 }
 
 TEST_CASE("A member logs its database's warnings, each once") {

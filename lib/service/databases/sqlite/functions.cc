@@ -134,7 +134,14 @@ void SqlFunctions::ComputeDate(SqlScope& scope, const Call& call) {
   scope.clock->was_read = false;
   CallOriginal(call);
   if (!scope.clock->was_read) return;
-  if (scope.changes_schema || !stored_calls_.has_value()) scope.fault.Update(ReadStoredCalls());
+  if (scope.changes_schema || !stored_calls_.has_value()) {
+    scope.counts_steps = scope.changes_schema;  // otherwise only some members run that query
+    const absl::Status read = ReadStoredCalls();
+    scope.counts_steps = true;
+    // The step limit has interrupted it.
+    if (!scope.refusal.ok()) return RefuseSqlCall(scope, call.context, std::string(scope.refusal.message()));
+    scope.fault.Update(read);
+  }
   if (!scope.fault.ok()) return sqlite3_result_error_code(call.context, SQLITE_IOERR);
   if (stored_calls_->empty()) return;
   std::vector<std::string> texts;

@@ -141,8 +141,10 @@ int AuthorizeSql(SqlScope& scope, int action, const char* first, const char* sec
       return HidesPragma(scope, first) ? DenySql(scope, "the name ", first) : SQLITE_OK;
     case SQLITE_CREATE_VTABLE:
       if (HidesPragma(scope, first)) return DenySql(scope, "the name ", first);
-      return IsMembersOwnTable(second) || scope.kind == SqlKind::kEarlyRecord ? DenySql(scope, "the module ", second)
-                                                                              : SQLITE_OK;
+      if (IsMembersOwnTable(second) || scope.kind == SqlKind::kEarlyRecord)
+        return DenySql(scope, "the module ", second);
+      scope.has_new_virtual_table = true;
+      return SQLITE_OK;
     case SQLITE_ALTER_TABLE:
     case SQLITE_CREATE_INDEX:
     case SQLITE_CREATE_TRIGGER:

@@ -38,8 +38,7 @@ absl::Status SqlRunner::InstallRules() {
     if (absl::EndsWithIgnoreCase(table, "_node")) runner.may_have_changed_rtree_ = true;
     SqlScope* const scope = runner.scope_;
     if (scope == nullptr || action == SQLITE_DELETE) return;
-    if (scope->has_rules_2 && rowid == kAutomergeRow && absl::EndsWith(table, "_stat"))
-      scope->merge_settings.insert(table);
+    if (rowid == kAutomergeRow && absl::EndsWith(table, "_stat")) scope->may_set_automerge = true;
     // After the largest rowid, SQLite picks new ones at random, or reports a full disk.
     if (rowid == INT64_MAX) scope->Refuse("the largest rowid is reserved");
   };
@@ -57,6 +56,9 @@ void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
   if (scope.has_rules_2) scope.fault.Update(ForgetChangedRtrees());
   if (writes) scope.fault.Update(ReadSchemaIfDue());
   if (scope.kind == SqlScope::Kind::kRecord) scope.fault.Update(FindBorrowedColumns(scope));
+  // ALTER TABLE takes more steps if TEMP is open, which any read may have made it.
+  if (scope.kind == SqlScope::Kind::kRecord && !scope.counts_roughly)
+    scope.fault.Update(FindsOwn("SELECT 1 FROM temp.sqlite_schema").status());
   // changes() and last_insert_rowid() begin at 0. Only a statement can set the former.
   if (writes) scope.fault.Update(RunOwn("DELETE FROM main.quorate_note WHERE id = 0"));
   if (!scope.fault.ok()) return;
@@ -78,19 +80,20 @@ void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
 
 // FTS4 merges by what the whole transaction has added, and members group their records differently.
 void SqlRunner::RefuseAutomerge(SqlScope& scope) {
-  for (const std::string& table : scope.merge_settings) {
-    if (!scope.verdict().ok()) return;
-    absl::StatusOr<SqlRows> found = QuerySqlite(db_,
-                                                "SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = "
-                                                "'table' AND instr(lower(sql), 'fts') AND name || '_stat' = ?",
-                                                {table});
-    if (found.ok() && !found->empty()) {
-      found = QuerySqlite(
-          db_, absl::StrCat("SELECT 1 FROM main.", QuotedSqlName(table), " WHERE value AND rowid = ", kAutomergeRow));
-    }
-    if (!found.ok()) return Blame(scope);
-    if (!found->empty())
-      scope.Refuse("FTS4's automerge would let members differ; write 'merge=' commands, or use FTS5");
+  const bool may_be_on = scope.may_set_automerge || scope.kind == SqlScope::Kind::kMigration;
+  if (!scope.has_rules_2 || !may_be_on || !scope.verdict().ok()) return;
+  const absl::StatusOr<SqlRows> settings = QuerySqlite(db_, R"(
+      SELECT stat.name FROM main.sqlite_schema AS fts JOIN main.sqlite_schema AS stat ON stat.name = fts.name || '_stat'
+      WHERE fts.type = 'table' AND fts.rootpage = 0 AND lower(fts.sql) GLOB '*fts[34]*'
+      AND stat.sql GLOB '*(id INTEGER PRIMARY KEY, value BLOB)' ORDER BY 1)");
+  if (!settings.ok()) return Blame(scope);
+  for (const SqlRow& table : *settings) {
+    const absl::StatusOr<SqlRows> on = QuerySqlite(
+        db_,
+        absl::StrCat("SELECT 1 FROM main.", QuotedSqlName(table[0].text()), " WHERE value AND id = ", kAutomergeRow));
+    if (!on.ok()) return Blame(scope);
+    if (!on->empty())
+      return scope.Refuse("FTS4's automerge would let members differ; write 'automerge=0', or use FTS5");
   }
 }
 
@@ -215,7 +218,19 @@ bool SqlRunner::Step(sqlite3_stmt* statement, OnRow on_row) {
     if (SqliteCode(db_) == SQLITE_NOMEM) return false;  // the row lacks a value
     if (scope_ != nullptr && !scope_->verdict().ok()) return true;
   }
-  return code == SQLITE_DONE && (scope_ == nullptr || CheckMadeTable(*scope_, statement));
+  if (scope_ == nullptr) return code == SQLITE_DONE;
+  const bool has_made_virtual_table = std::exchange(scope_->has_new_virtual_table, false);
+  return code == SQLITE_DONE && (!has_made_virtual_table || EnlistVirtualTables()) &&
+         CheckMadeTable(*scope_, statement);
+}
+
+// ROLLBACK TO reaches only the virtual tables that have seen a savepoint begin. A new full-text index would keep its
+// pending terms, and write them later to tables that are gone. Returns false if the connection has an error.
+bool SqlRunner::EnlistVirtualTables() {
+  SqlScope* const scope = std::exchange(scope_, nullptr);
+  const bool is_done = ExecSqlite(db_, "SAVEPOINT quorate_enlist; RELEASE quorate_enlist").ok();
+  scope_ = scope;
+  return is_done;
 }
 
 absl::Status SqlRunner::RunOne(const std::string& text, Bind bind, OnRow on_row) {

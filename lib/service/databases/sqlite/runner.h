@@ -67,6 +67,7 @@ class SqlRunner {
   void ForgetStatements();
   absl::StatusOr<SqliteStatement> PrepareOne(const std::string& text);
   bool Step(sqlite3_stmt* statement, OnRow on_row);
+  bool EnlistVirtualTables();
   absl::Status Failure();
   absl::Status FailureToPrepare();
   absl::Status FailureOfCached(const std::string& text);

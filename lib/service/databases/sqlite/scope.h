@@ -8,7 +8,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -50,13 +49,15 @@ struct SqlScope {
   std::string keyword = {};            // of the running statement; empty for those on the application's own handles
   bool is_from_client = false;
   bool changes_schema = false;
+  bool has_new_virtual_table = false;  // no savepoint has begun since it was made
+  bool counts_steps = true;
   bool has_borrowed_columns = false;              // at its start, an FTS4 index may have those of another table
   uint64_t file_failures = SqliteFileFailures();  // at its start
   bool has_rolled_back = false;                   // to a savepoint of the application's
   bool is_count_close = false;                    // the verdict needs an exact count of steps
   bool lacks_rowids = false;                      // the refusal may be due to a used-up AUTOINCREMENT counter
   std::string protected_write = {};               // why a write to a virtual table's inner table couldn't be prepared
-  std::set<std::string> merge_settings = {};      // tables that may have got a value for FTS4's automerge
+  bool may_set_automerge = false;                 // of an FTS4 index
   TableChanges changes = {};                      // of a migration
 
   absl::Status refusal = {};  // every member meets it

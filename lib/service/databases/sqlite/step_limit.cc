@@ -34,7 +34,7 @@ StepLimit::~StepLimit() {
 void StepLimit::Count(absl::FunctionRef<void()> run) {
   const auto tick = [](void* self) {
     auto& limit = *static_cast<StepLimit*>(self);
-    if (++limit.ticks_ < kTicksPerStepLimit + limit.margin_) return 0;
+    if (!limit.scope_->counts_steps || ++limit.ticks_ < kTicksPerStepLimit + limit.margin_) return 0;
     limit.scope_->Refuse("the SQL takes more than client_steps_max steps");
     return 1;
   };

@@ -111,6 +111,8 @@ absl::Status SharedTransaction::KeepRecord(SqlScope& scope) {
 
 absl::Status SharedTransaction::UndoRecord(bool has_changed_rows) {
   absl::Status undone;
+  // The runner can't enlist a virtual table that was made through db(), so only a whole rollback reaches it.
+  if (IsInTransaction(db_) && record_->has_new_virtual_table && is_repeatable_) return runner_->RunOwn("ROLLBACK");
   if (IsInTransaction(db_)) {
     undone = runner_->RunOwn("ROLLBACK TO quorate_record");
     if (undone.ok()) undone = runner_->RunOwn("RELEASE quorate_record");
