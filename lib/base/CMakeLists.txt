@@ -31,8 +31,8 @@ target_include_directories(quorate_base PRIVATE ${PROJECT_BINARY_DIR}/generated)
 
 # system: the real clock, entropy, files and threads (quorate/system.h). What runs in the simulator doesn't link it.
 quorate_room(system
-  SOURCES host_handle.cc platform.cc posix_file_system.cc system_clock.cc system_random.cc thread_executor.cc
-          thread_pool.cc
+  SOURCES host_handle.cc platform.cc platform_posix.cc posix_file_system.cc system_clock.cc system_random.cc
+          thread_executor.cc thread_pool.cc
   COLD_SOURCES memory_budget.cc probes.cc stderr_log_sink.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS Threads::Threads)

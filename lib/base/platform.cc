@@ -11,6 +11,8 @@
 #include <csignal>
 #include <cstdio>
 
+static_assert(sizeof(off_t) == sizeof(uint64_t), "compile with -D_FILE_OFFSET_BITS=64");
+
 namespace quorate::platform {
 namespace {
 
@@ -45,6 +47,9 @@ int64_t CountLinksWithFstat(int file) {
 #include <sys/syscall.h>
 #include <sys/utsname.h>
 #include <sys/vfs.h>
+
+#include <algorithm>
+#include <array>
 
 #include "base/file_errors.h"
 
@@ -178,6 +183,19 @@ uint64_t Entropy() {
   return value;
 }
 
+pid_t ThisThreadId() { return ::gettid(); }
+
+bool IsRunnable(pid_t thread) {
+  const int file = ::open(absl::StrCat("/proc/self/task/", thread, "/stat").c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0) return false;
+  std::array<char, 64> text{};  // "ID (NAME) STATE ..."
+  const ssize_t size = ::read(file, text.data(), text.size());
+  ::close(file);
+  const absl::string_view line(text.data(), static_cast<size_t>(std::max<ssize_t>(size, 0)));
+  const size_t name_end = line.rfind(')');
+  return name_end != absl::string_view::npos && line.substr(name_end, 3) == ") R";
+}
+
 std::optional<Wakeup> OpenWakeup() {
   const int descriptor = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   return descriptor < 0 ? std::nullopt : std::make_optional(Wakeup{descriptor, descriptor});
@@ -201,11 +219,7 @@ ssize_t SendFile(int socket, int file, off_t position, size_t length) {
   const int error = errno;
   // If the connection breaks after a partial send, sendfile raises SIGPIPE but reports no error.
   const bool may_have_raised = sent < 0 ? error == EPIPE : static_cast<size_t>(sent) < length;
-  if (may_have_raised && !was_pending) {
-    const timespec no_wait{};
-    while (::sigtimedwait(&pipe, nullptr, &no_wait) < 0 && errno == EINTR) {
-    }
-  }
+  if (may_have_raised && !was_pending) DiscardPendingSignal(SIGPIPE);
   if (!was_blocked) ::pthread_sigmask(SIG_UNBLOCK, &pipe, nullptr);
   errno = error;
   return sent;
@@ -266,6 +280,10 @@ uint64_t Entropy() {
   }
   return value;
 }
+
+pid_t ThisThreadId() { return 0; }
+
+bool IsRunnable(pid_t) { return false; }
 
 std::optional<Wakeup> OpenWakeup() {
   int ends[2];

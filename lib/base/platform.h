@@ -1,21 +1,28 @@
 // File: base/platform.h
 //
-// Wraps the system calls that only Linux has, and gives each a POSIX fallback. Other systems use the fallbacks. To test
-// the fallbacks on Linux, build with -DQUORATE_POSIX_FALLBACKS=ON. The fallbacks are slower, but give the same
-// durability.
+// Wraps the system calls that Linux, FreeBSD and macOS don't all have, and gives each a POSIX fallback. To test the
+// fallbacks on Linux, build with -DQUORATE_POSIX_FALLBACKS=ON. The fallbacks are slower, but give the same durability.
+// platform.cc has the calls that only Linux has, and platform_posix.cc those that only macOS lacks.
 //
 // Functions that return -1 set errno. Thread-safe.
 #ifndef QUORATE_BASE_PLATFORM_H_
 #define QUORATE_BASE_PLATFORM_H_
 
+#include <pthread.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 
 #include <cstddef>
 #include <cstdint>
+#include <ctime>
 #include <optional>
 
 namespace quorate::platform {
 
+// Makes a file's data durable with fdatasync, or a directory's names with fsync. macOS: F_FULLFSYNC.
+int SyncFile(int file);
+int SyncDirectory(int directory);
 // Starts writing a range of the file to disk early, with sync_file_range. The fallback fails with ENOSYS. That is
 // harmless, because the next sync writes the data anyway.
 int StartWriteOut(int file, uint64_t offset, uint64_t length);
@@ -25,6 +32,12 @@ int SyncFileSystem(int directory);
 // Returns the number of the file's hard links, or -1. Uses statx, because a file whose times fstat has read gets a new
 // time at its next write, which costs a metadata update. Fallback: fstat.
 int64_t CountHardLinks(int file);
+// Returns when the file's data or attributes last changed.
+timespec ChangeTime(const struct stat& file);
+// Makes `descriptor` refer to the file of `by`, and keeps it closed on exec.
+int ReplaceDescriptor(int descriptor, int by);
+// Asks the kernel to forget the clean pages of the file's first `length` bytes. Fallback: does nothing.
+void DropCachedPages(int file, uint64_t length);
 
 // Turns on O_DIRECT. Fails with EOPNOTSUPP unless the file is on ext4 or XFS and the kernel is Linux 5.8 or newer.
 // Other file systems are excluded because they can run out of space even when writing to a preallocated range.
@@ -55,6 +68,18 @@ void WriteAndSync(AioContext context, AioWrite* writes, size_t count);
 // reads /dev/urandom.
 uint64_t Entropy();
 
+// Consumes the signal if it is pending. The calling thread must block it.
+void DiscardPendingSignal(int number);
+
+// Linux refuses a name of more than 15 characters.
+void NameThisThread(const char* name);
+// Returns zero if the thread has ended.
+timespec CpuTimeOf(pthread_t thread);
+// Returns the kernel's id of the calling thread, for IsRunnable.
+pid_t ThisThreadId();
+// Whether the thread runs or waits for a core. False without /proc, and in the fallback.
+bool IsRunnable(pid_t thread);
+
 // An eventfd. One thread polls the `read` descriptor, and other threads wake it by calling Wake. Fallback: a pipe.
 struct Wakeup {
   int read = -1;
@@ -65,6 +90,12 @@ void Wake(const Wakeup& wakeup);
 void ClearWakeup(const Wakeup& wakeup);
 void CloseWakeup(const Wakeup& wakeup);
 
+// Like socket and accept. The new socket doesn't block, and is closed on exec. The fallback needs further calls for
+// that, so a program that another thread starts meanwhile may inherit the socket.
+int OpenSocket(int family, int type);
+int Accept(int socket, sockaddr* address, socklen_t* length);
+// Returns the socket option TCP_KEEPIDLE. macOS: TCP_KEEPALIVE.
+int KeepAliveIdleOption();
 // Whether SendFile is available. If it isn't, the caller must read the file and send the bytes from memory.
 bool HasSendFile();
 // Like sendfile, but raises no SIGPIPE.

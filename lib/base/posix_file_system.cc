@@ -63,8 +63,7 @@ auto WithinFileSizeLimit(Call call) {
   const auto result = RetryOnEintr(call);
   const int error = errno;
   if (sigismember(&before, SIGXFSZ) == 0) {
-    const timespec at_once{};
-    if (result == -1 && error == EFBIG) RetryOnEintr([&] { return sigtimedwait(&signal, nullptr, &at_once); });
+    if (result == -1 && error == EFBIG) platform::DiscardPendingSignal(SIGXFSZ);
     pthread_sigmask(SIG_SETMASK, &before, nullptr);
   }
   errno = error;
@@ -107,7 +106,7 @@ class PosixFile final : public Recognizable<PosixFile, File> {
   }
 
   absl::Status Sync() override {
-    const int result = RetryOnEintr([&] { return ::fdatasync(descriptor_); });
+    const int result = RetryOnEintr([&] { return platform::SyncFile(descriptor_); });
     return result == 0 ? absl::OkStatus() : ErrnoError("fdatasync", path_, errno);
   }
 
@@ -192,8 +191,8 @@ class PosixFile final : public Recognizable<PosixFile, File> {
       return status;
     }
     // The descriptor keeps its number, so a concurrent ReadAt sees either file, and both have the same bytes.
-    if (RetryOnEintr([&] { return ::dup3((*copy)->descriptor(), descriptor_, O_CLOEXEC); }) < 0 ||
-        RetryOnEintr([&] { return ::fsync((*directory)->descriptor()); }) != 0) {
+    if (RetryOnEintr([&] { return platform::ReplaceDescriptor(descriptor_, (*copy)->descriptor()); }) < 0 ||
+        RetryOnEintr([&] { return platform::SyncDirectory((*directory)->descriptor()); }) != 0) {
       name_failure_ = ErrnoError("replace", *path, errno);
     }
     return name_failure_;
@@ -488,7 +487,7 @@ absl::Status PosixFileSystemAdapter::SyncDirectory(const std::string& path) {
     RestoreReserve(std::move(lock));
     return ErrnoError("open", path, error);
   }
-  const int result = RetryOnEintr([&] { return ::fsync(descriptor); });
+  const int result = RetryOnEintr([&] { return platform::SyncDirectory(descriptor); });
   const int error = errno;
   ::close(descriptor);
   RestoreReserve(std::move(lock));

@@ -4,11 +4,11 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
-#include <ctime>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/mutex.h"
+#include "base/platform.h"
 #include "quorate/log_sinks.h"
 
 namespace quorate {
@@ -26,8 +26,7 @@ void WriteToStderr(absl::string_view text) {
     if (written > 0) {
       text.remove_prefix(static_cast<size_t>(written));
     } else if (written == 0 || errno != EINTR) {
-      const timespec at_once = {};
-      if (errno == EPIPE) sigtimedwait(&pipe, nullptr, &at_once);
+      if (errno == EPIPE) platform::DiscardPendingSignal(SIGPIPE);
       break;
     }
   }

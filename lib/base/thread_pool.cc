@@ -1,12 +1,6 @@
 #include "base/thread_pool.h"
 
-#include <fcntl.h>
-#include <pthread.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
-#include <ctime>
 #include <deque>
 #include <list>
 #include <map>
@@ -17,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
+#include "base/platform.h"
 #include "base/threads.h"
 #include "quorate/system.h"
 
@@ -26,25 +21,6 @@ namespace {
 // A thread counts as blocked if two looks, this far apart, find it asleep in the same turn.
 constexpr absl::Duration kLookInterval = absl::Milliseconds(20);
 constexpr absl::Duration kComputingMax = absl::Seconds(3);
-
-absl::Duration CpuTimeOf(std::thread& thread) {
-  clockid_t clock = 0;
-  timespec time{};
-  if (pthread_getcpuclockid(thread.native_handle(), &clock) == 0) clock_gettime(clock, &time);
-  return absl::DurationFromTimespec(time);
-}
-
-// CPU time can't tell a thread that sleeps from one that waits for a core of a busy machine. False without /proc.
-bool IsRunnable(pid_t thread) {
-  const int file = open(absl::StrCat("/proc/self/task/", thread, "/stat").c_str(), O_RDONLY | O_CLOEXEC);
-  if (file < 0) return false;
-  std::array<char, 64> text{};  // "ID (NAME) STATE ..."
-  const ssize_t size = read(file, text.data(), text.size());
-  close(file);
-  const absl::string_view line(text.data(), static_cast<size_t>(std::max<ssize_t>(size, 0)));
-  const size_t name_end = line.rfind(')');
-  return name_end != absl::string_view::npos && line.substr(name_end, 3) == ") R";
-}
 
 class ThreadPool final : public ExecutorFactory {
  public:
@@ -181,7 +157,7 @@ class ThreadPool final : public ExecutorFactory {
   void Work(std::list<Worker>::iterator self) {
     std::vector<Task> tasks;
     RelockableLock lock(mutex_);
-    self->id = gettid();
+    self->id = platform::ThisThreadId();
     while (true) {
       if (ready_.empty() || !self->slept || blocked_ < threads_) SetBlocked(*self, false);
       if (stopping_ || (!self->is_blocked && workers_.size() > threads_ + blocked_)) break;
@@ -236,12 +212,13 @@ class ThreadPool final : public ExecutorFactory {
   }
 
   void Judge(Worker& worker) QUORATE_REQUIRES(mutex_) {
-    const absl::Duration cpu = CpuTimeOf(worker.thread);
+    const absl::Duration cpu = absl::DurationFromTimespec(platform::CpuTimeOf(worker.thread.native_handle()));
     const absl::Duration used = cpu - std::exchange(worker.cpu_at_look, cpu);
     const bool is_same_turn = std::exchange(worker.state, Worker::State::kSeenBusy) == Worker::State::kSeenBusy;
     if (!is_same_turn) worker.cpu_at_turn = cpu;
     if (worker.is_blocked && used == absl::ZeroDuration()) return;
-    const bool has_slept = std::exchange(worker.slept, !IsRunnable(worker.id));
+    // CPU time can't tell a thread that sleeps from one that waits for a core of a busy machine.
+    const bool has_slept = std::exchange(worker.slept, !platform::IsRunnable(worker.id));
     const bool sleeps = worker.slept && used < kLookInterval / 2 && (worker.is_blocked || (is_same_turn && has_slept));
     SetBlocked(worker, sleeps || cpu - worker.cpu_at_turn >= kComputingMax);
   }

@@ -27,6 +27,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/platform.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 
@@ -56,13 +57,12 @@ inline thread_local bool thread_blocks_signals = false;
 template <typename Run>
 std::thread StartThread(absl::string_view name, Run run) {
   const SignalsBlocked blocked;
-  std::thread thread([run = std::move(run)]() mutable {
+  // The kernel keeps 15 characters of a thread's name.
+  return std::thread([name = std::string(name.substr(0, 15)), run = std::move(run)]() mutable {
     thread_blocks_signals = true;
+    platform::NameThisThread(name.c_str());
     std::move(run)();
   });
-  // The kernel keeps 15 characters of a thread's name.
-  pthread_setname_np(thread.native_handle(), std::string(name.substr(0, 15)).c_str());
-  return thread;
 }
 
 // The error that a public call returns if it has caught `error` from starting a thread.

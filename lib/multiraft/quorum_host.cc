@@ -294,7 +294,7 @@ std::vector<std::string> FindLimitFaults(const QuorumHostOptions& options) {
   if (options.receive_threads < 1 || options.receive_threads > 64) {
     problems.push_back(absl::StrCat("receive_threads is ", options.receive_threads, ", allowed are 1 to 64"));
   }
-  if (options.memory_bytes < (16u << 20) || options.memory_bytes > (size_t{1} << 40)) {
+  if (options.memory_bytes < (16u << 20) || uint64_t{options.memory_bytes} > (uint64_t{1} << 40)) {
     problems.push_back(absl::StrCat("memory_bytes is ", options.memory_bytes, ", allowed are 16 MiB to 1 TiB"));
   }
   if (options.snapshots_max < 1 || options.snapshots_max > 256) {

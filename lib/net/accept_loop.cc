@@ -121,11 +121,7 @@ AcceptLoop::AcceptLoop(AcceptLoopOptions options, int listen_fd, platform::Wakeu
       overflow_max_(DescriptorBudget::OfProcess().unidentified_connections()) {
   gate_->loop = this;
   if (options_.log_sink == nullptr) options_.log_sink = NullLogSink();
-  if (options_.accept == nullptr) {
-    options_.accept = [](int fd, sockaddr* address, unsigned int* length) {
-      return ::accept4(fd, address, length, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    };
-  }
+  if (options_.accept == nullptr) options_.accept = platform::Accept;
   TakeReserve();
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/platform.h"
 #include "net/asio.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
@@ -128,7 +129,7 @@ void DialImpl::TryNext() {
   const absl::Duration share = left / static_cast<int64_t>(addresses_.size() - next_);
   const tcp::endpoint& address = addresses_[next_++];
   const int attempt = ++attempt_;
-  const int socket = ::socket(address.protocol().family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const int socket = platform::OpenSocket(address.protocol().family(), SOCK_STREAM);
   if (socket < 0) return Failed(errno);
   PrepareConnection(socket);
   const int connected = ::connect(socket, address.data(), static_cast<socklen_t>(address.size()));

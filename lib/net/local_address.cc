@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "base/platform.h"
 #include "base/threads.h"
 #include "base/voter_check.h"
 
@@ -75,7 +76,7 @@ std::string LocalAddressToward(const Endpoint& peer, int family) {
   auto* const own = reinterpret_cast<sockaddr*>(&storage);
   socklen_t size = sizeof(storage);
   char text[NI_MAXHOST] = {};
-  const int probe = ::socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  const int probe = platform::OpenSocket(family, SOCK_DGRAM);
   const bool is_known = probe >= 0 && ::connect(probe, found->ai_addr, found->ai_addrlen) == 0 &&
                         ::getsockname(probe, own, &size) == 0 &&
                         ::getnameinfo(own, size, text, sizeof(text), nullptr, 0, NI_NUMERICHOST) == 0;

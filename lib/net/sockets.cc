@@ -12,6 +12,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "base/platform.h"
 #include "net/descriptor_budget.h"
 #include "quorate/status.h"
 
@@ -81,7 +82,7 @@ const in_addr* MappedIpv4(const sockaddr_in6* address) {
 absl::StatusOr<int> Bind(const Endpoint& bind) {
   absl::StatusOr<Resolved> resolved = ResolveForBind(bind);
   if (!resolved.ok()) return resolved.status();
-  int fd = ::socket(resolved->family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  int fd = platform::OpenSocket(resolved->family, SOCK_STREAM);
   if (fd < 0 && bind.host.empty()) {
     // A kernel without IPv6.
     Endpoint ipv4 = bind;
@@ -128,7 +129,7 @@ void PrepareConnection(int fd) {
   const auto set = [fd](int level, int name, int value) { ::setsockopt(fd, level, name, &value, sizeof(value)); };
   set(IPPROTO_TCP, TCP_NODELAY, 1);
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, kKeepAliveIdleSeconds);
+  set(IPPROTO_TCP, platform::KeepAliveIdleOption(), kKeepAliveIdleSeconds);
   set(IPPROTO_TCP, TCP_KEEPINTVL, kKeepAliveProbeSeconds);
   set(IPPROTO_TCP, TCP_KEEPCNT, kKeepAliveProbes);
 }

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "base/platform.h"
 #include "net/certificate_facts.h"
 #include "net/key_store.h"
 #include "net/monotonic.h"
@@ -58,7 +59,8 @@ std::string StampOf(const TlsOptions& options) {
   for (const std::string& path : paths) {
     struct stat file = {};
     if (path.empty() || ::stat(path.c_str(), &file) != 0) continue;
-    absl::StrAppend(&stamp, file.st_ino, " ", file.st_size, " ", file.st_ctim.tv_sec, ".", file.st_ctim.tv_nsec, ";");
+    const timespec changed = platform::ChangeTime(file);
+    absl::StrAppend(&stamp, file.st_ino, " ", file.st_size, " ", changed.tv_sec, ".", changed.tv_nsec, ";");
   }
   return stamp;
 }

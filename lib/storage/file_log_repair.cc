@@ -1,12 +1,11 @@
 #include "storage/file_log_repair.h"
 
-#include <fcntl.h>
-
 #include <algorithm>
 #include <memory>
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/platform.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
 #include "storage/lost_tail.h"
@@ -137,8 +136,8 @@ absl::StatusOr<ScrubStep> ScrubSome(const LogPlace& place, const RecoveredLog& l
   if (index + 1 < log.segments.size()) step.next = segment.end();
   if (from == segment.base()) {
     // The page cache would hide damage on the device. The pages that appends still need stay.
-    const auto bytes = static_cast<off_t>(segment.end_position());
-    if (const int file = segment.file()->descriptor(); file >= 0) ::posix_fadvise(file, 0, bytes, POSIX_FADV_DONTNEED);
+    if (const int file = segment.file()->descriptor(); file >= 0)
+      platform::DropCachedPages(file, segment.end_position());
     std::string header;
     if (absl::Status read = segment.ReadHead(SegmentHeader::kBytes, &header); !read.ok()) return read;
     if (!IsSegmentHeaderIntact(header) || !place.files->Exists(segment.path()).value_or(true)) step.damage = from;

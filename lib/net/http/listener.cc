@@ -128,7 +128,7 @@ void Listener::Run() {
 }
 
 void Listener::Accept() {
-  const int fd = ::accept4(socket_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  const int fd = platform::Accept(socket_, nullptr, nullptr);
   if (fd < 0) {
     // If accept fails for lack of descriptors, poll keeps reporting the port as readable. Back off, or the loop would
     // spin.

@@ -1,0 +1,124 @@
+// Defines the calls of platform.h that Linux and FreeBSD have in common, and macOS lacks or spells differently.
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+
+#include "base/platform.h"
+
+#ifdef __APPLE__
+#include <mach/mach.h>
+#endif
+
+namespace quorate::platform {
+
+#if !defined(__APPLE__) && !defined(QUORATE_POSIX_FALLBACKS)
+
+int OpenSocket(int family, int type) { return ::socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0); }
+
+int Accept(int socket, sockaddr* address, socklen_t* length) {
+  return ::accept4(socket, address, length, SOCK_NONBLOCK | SOCK_CLOEXEC);
+}
+
+int ReplaceDescriptor(int descriptor, int by) { return ::dup3(by, descriptor, O_CLOEXEC); }
+
+void DropCachedPages(int file, uint64_t length) {
+  ::posix_fadvise(file, 0, static_cast<off_t>(length), POSIX_FADV_DONTNEED);
+}
+
+void DiscardPendingSignal(int number) {
+  sigset_t signal;
+  sigemptyset(&signal);
+  sigaddset(&signal, number);
+  const timespec no_wait{};
+  while (::sigtimedwait(&signal, nullptr, &no_wait) < 0 && errno == EINTR) {
+  }
+}
+
+#else
+
+namespace {
+
+int WithSocketFlags(int socket) {
+  if (socket < 0 || (::fcntl(socket, F_SETFD, FD_CLOEXEC) == 0 && ::fcntl(socket, F_SETFL, O_NONBLOCK) == 0)) {
+    return socket;
+  }
+  const int error = errno;
+  ::close(socket);
+  errno = error;
+  return -1;
+}
+
+}  // namespace
+
+int OpenSocket(int family, int type) { return WithSocketFlags(::socket(family, type, 0)); }
+
+int Accept(int socket, sockaddr* address, socklen_t* length) {
+  return WithSocketFlags(::accept(socket, address, length));
+}
+
+int ReplaceDescriptor(int descriptor, int by) {
+  return ::dup2(by, descriptor) < 0 || ::fcntl(descriptor, F_SETFD, FD_CLOEXEC) != 0 ? -1 : descriptor;
+}
+
+void DropCachedPages(int, uint64_t) {}
+
+void DiscardPendingSignal(int number) {
+  sigset_t signals;
+  if (::sigpending(&signals) != 0 || sigismember(&signals, number) != 1) return;
+  sigemptyset(&signals);
+  sigaddset(&signals, number);
+  ::sigwait(&signals, &number);
+}
+
+#endif
+
+#ifdef __APPLE__
+
+// fsync leaves the data in the drive's cache. A file system without F_FULLFSYNC can't be durable, so its error stands.
+int SyncFile(int file) { return ::fcntl(file, F_FULLFSYNC) == -1 ? -1 : 0; }
+
+int SyncDirectory(int directory) { return SyncFile(directory); }
+
+timespec ChangeTime(const struct stat& file) { return file.st_ctimespec; }
+
+int KeepAliveIdleOption() { return TCP_KEEPALIVE; }
+
+void NameThisThread(const char* name) { ::pthread_setname_np(name); }
+
+timespec CpuTimeOf(pthread_t thread) {
+  thread_basic_info_data_t info{};
+  mach_msg_type_number_t count = THREAD_BASIC_INFO_COUNT;
+  ::thread_info(::pthread_mach_thread_np(thread), THREAD_BASIC_INFO, reinterpret_cast<thread_info_t>(&info), &count);
+  time_value_add(&info.user_time, &info.system_time);
+  return {info.user_time.seconds, info.user_time.microseconds * 1000L};
+}
+
+#else
+
+int SyncFile(int file) { return ::fdatasync(file); }
+
+int SyncDirectory(int directory) { return ::fsync(directory); }
+
+timespec ChangeTime(const struct stat& file) { return file.st_ctim; }
+
+int KeepAliveIdleOption() { return TCP_KEEPIDLE; }
+
+void NameThisThread(const char* name) { ::pthread_setname_np(::pthread_self(), name); }
+
+timespec CpuTimeOf(pthread_t thread) {
+  clockid_t clock = 0;
+  timespec time{};
+  if (::pthread_getcpuclockid(thread, &clock) == 0) ::clock_gettime(clock, &time);
+  return time;
+}
+
+#endif
+
+}  // namespace quorate::platform
