@@ -39,7 +39,7 @@ endif()
 
 # The gold linker, which comes with binutils, takes a third of the default linker's time. The quick build's objects are far
 # larger, and Debian 13 has no gold, so that build prefers lld.
-if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld" AND NOT QUORATE_SANITIZE)
+if(PROJECT_IS_TOP_LEVEL AND LINUX AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld" AND NOT QUORATE_SANITIZE)
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=gold QUORATE_HAS_GOLD)
   if(QUORATE_QUICK)
@@ -75,7 +75,7 @@ function(quorate_precompile name)
   target_link_libraries(${name} PRIVATE absl::statusor quorate_build_flags)
   target_precompile_headers(${name} PRIVATE ${ARGN})
   # clang would refuse what ccache has kept once a header has a new date.
-  target_compile_options(${name} PRIVATE "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
+  target_compile_options(${name} PRIVATE "$<$<CXX_COMPILER_ID:Clang,AppleClang>:SHELL:-Xclang -fno-pch-timestamp>")
 endfunction()
 
 function(quorate_use_precompiled target name)

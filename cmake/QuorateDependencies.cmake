@@ -14,6 +14,22 @@
 # If the application has already defined a dependency's target, that target is used unchanged. No imported target is
 # made GLOBAL.
 
+# On macOS, lets the calling scope search Homebrew's prefix, after those that the user names. Homebrew keeps SQLite out
+# of its prefix, because macOS has an older one.
+function(quorate_search_homebrew)
+  if(NOT CMAKE_SYSTEM_NAME STREQUAL "Darwin")
+    return()
+  endif()
+  set(brew "$ENV{HOMEBREW_PREFIX}")
+  if(NOT brew AND CMAKE_SYSTEM_PROCESSOR STREQUAL "arm64")
+    set(brew /opt/homebrew)
+  elseif(NOT brew)
+    set(brew /usr/local)
+  endif()
+  string(REPLACE ":" ";" named "$ENV{CMAKE_PREFIX_PATH}")
+  set(CMAKE_PREFIX_PATH ${CMAKE_PREFIX_PATH} ${named} "${brew}/opt/sqlite" "${brew}/opt/openssl@3" "${brew}" PARENT_SCOPE)
+endfunction()
+
 # Sets `result` to whether `target` is part of this build, as that of a vendored library is.
 function(quorate_is_vendored target result)
   set(${result} OFF PARENT_SCOPE)
@@ -101,7 +117,7 @@ function(quorate_find_shared_re2)
   endif()
   find_library(QUORATE_LIBRE2_FILE re2)
   find_path(QUORATE_LIBRE2_HEADERS re2/re2.h)
-  if(QUORATE_LIBRE2_FILE MATCHES "\\.so$" AND QUORATE_LIBRE2_HEADERS)
+  if(QUORATE_LIBRE2_FILE MATCHES "\\.(so|dylib)$" AND QUORATE_LIBRE2_HEADERS)
     add_library(PkgConfig::LIBRE2 INTERFACE IMPORTED)
     set_target_properties(PkgConfig::LIBRE2 PROPERTIES QUORATE_PACKAGE re2
       INTERFACE_LINK_LIBRARIES ${QUORATE_LIBRE2_FILE} INTERFACE_INCLUDE_DIRECTORIES ${QUORATE_LIBRE2_HEADERS})
@@ -138,6 +154,7 @@ endmacro()
 # Finds the libraries of `level`, but not those of the lower levels. Sets `result` to the list of missing libraries.
 function(quorate_find_dependencies level result)
   set(missing "")
+  quorate_search_homebrew()
   quorate_hide_package_if_vendored(absl absl::statusor)
   quorate_hide_package_if_vendored(re2 re2::re2)
   quorate_hide_package_if_vendored(re2 re2)

@@ -29,6 +29,7 @@ endmacro()
 # QUORATE_NODE turns off. So is `tcp` in any build without gRPC.
 find_package(PkgConfig QUIET)
 include(QuorateDependencies)
+quorate_search_homebrew()
 set(QUORATE_NODE ${QUORATE_GRPC})
 foreach(level core tcp grpc node)
   string(TOUPPER QUORATE_${level} wanted)
@@ -118,7 +119,7 @@ function(quorate_library target)
   if(BUILD_SHARED_LIBS)
     set_target_properties(${target} PROPERTIES
       VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
-    set_property(TARGET ${target} APPEND PROPERTY INSTALL_RPATH $ORIGIN)
+    set_property(TARGET ${target} APPEND PROPERTY INSTALL_RPATH $<IF:$<PLATFORM_ID:Darwin>,@loader_path,$ORIGIN>)
   endif()
 endfunction()
 
@@ -141,7 +142,13 @@ endif()
 # clang checks the lock annotations of base/mutex.h.
 target_compile_options(quorate_build_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
 # Position-independent code may be inlined, too: nobody replaces a function of ours when a program is loaded.
-target_compile_options(quorate_build_flags INTERFACE -fno-semantic-interposition)
+if(NOT APPLE)
+  target_compile_options(quorate_build_flags INTERFACE -fno-semantic-interposition)
+endif()
+if(CMAKE_SIZEOF_VOID_P EQUAL 4)
+  # Files may exceed 2 GiB. No public header has an off_t, so applications need no such flag.
+  target_compile_definitions(quorate_build_flags INTERFACE _FILE_OFFSET_BITS=64)
+endif()
 # Where one develops, and under the sanitizers, the standard library looks at its indexes, iterators and optionals, too.
 target_compile_definitions(quorate_build_flags INTERFACE $<$<CONFIG:Debug>:_GLIBCXX_ASSERTIONS>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
