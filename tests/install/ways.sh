@@ -15,6 +15,13 @@
 #   conda          with conda-forge's compiler and libraries; needs micromamba
 #   aarch64        cross-compiled with only Abseil, under qemu-user; also runs the tests of base, raft, storage and
 #                  quorum, and opens the application's data on this machine
+#   musl           with zig's compiler, musl and libc++, and a vendored Abseil; only `quorum`
+#
+# These ways compile the consensus layer for another system with zig, against this machine's headers of the
+# dependencies. They link and run nothing:
+#
+#   macos, freebsd, i386   macOS on arm64, FreeBSD on x86-64, and Linux on 32 bits
+#   platforms              for all three, only the libraries that make system calls
 #
 # These ways stand alone. They make a bare system, and need root:
 #
@@ -35,14 +42,15 @@ fail() {
   exit 1
 }
 has() { [[ +$ways+ == *+$1+* ]]; }
-way='(installed|fetchcontent|conan|shared|posix|conda|aarch64)'
-system='(debian12|debian13|unprivileged|packages)'
+way='(installed|fetchcontent|conan|shared|posix|conda|aarch64|musl)'
+system='(macos|freebsd|i386|platforms|debian12|debian13|unprivileged|packages)'
 [[ $ways =~ ^($way(\+$way)*|$system)$ && $linked =~ ^(quorum|member|service|cluster|node)$ ]] ||
   fail "usage: $0 WAY[+WAY...] [quorum|member|service|cluster|node]; WAY is $way, or alone $system"
 if has conan && [[ ! $ways =~ ^(conan|conan\+shared|shared\+conan)$ ]]; then fail "conan combines only with shared"; fi
 if has aarch64 && [[ $linked != quorum || ! $ways =~ ^(aarch64|aarch64\+posix|posix\+aarch64)$ ]]; then
   fail "aarch64 supports only the quorum library, and combines only with posix"
 fi
+if has musl && [[ $linked != quorum || $ways != musl ]]; then fail "musl supports only the quorum library, alone"; fi
 if has installed && has fetchcontent; then fail "installed and fetchcontent exclude each other"; fi
 
 top=${QUORATE_WAYS_DIR:-$(mktemp -d)}
@@ -59,10 +67,21 @@ step() {
   "$@" >"$work/step.log" 2>&1 || { tail -n 60 "$work/step.log" && fail "$*"; }
 }
 
+# shellcheck source=/dev/null
+source "$root/tests/install/zig.sh"
+
 if [[ $ways =~ ^$system$ ]]; then
   # shellcheck source=/dev/null
   source "$root/tests/install/systems.sh"
   case $ways in
+    macos | freebsd | i386)
+      setup_packages build
+      compile_for "$ways"
+      ;;
+    platforms)
+      setup_packages build
+      for other in macos freebsd i386; do compile_for "$other" quorate_{system,storage,net,io}; done
+      ;;
     debian12) check_debian bookworm ;;
     debian13) check_debian trixie ;;
     unprivileged) check_unprivileged ;;
@@ -150,6 +169,8 @@ if has conda; then use_conda; fi
 if has aarch64; then use_aarch64; fi
 if has fetchcontent; then
   common+=("-DQUORATE_URL=file://$root" "-DQUORATE_COMMIT=$(git -C "$root" rev-parse HEAD)")
+elif has musl; then
+  use_musl
 elif has conan; then
   create_conan_package
 else
@@ -175,6 +196,7 @@ fi
 if find "$work/build" -name 'libquorate_testing*' | grep .; then fail "libquorate_testing was built needlessly"; fi
 needed=$(readelf -d "$work/build/outside")
 if has shared && [[ $needed != *libquorate_$linked.so* ]]; then fail "the application doesn't use shared libraries"; fi
+if has musl && [[ $needed == *NEEDED* ]]; then fail "the application uses libraries of this machine"; fi
 rm -rf "$work/data"
 step "running the application" env -C "$work" "${run[@]}" "$work/build/outside" "${arguments[@]}"
 cat "$work/step.log"
