@@ -134,7 +134,7 @@ struct NodeOptions {
   // quorate.quorum.scrub.interval.ms: as QuorumOptions::scrub_interval.
   absl::Duration quorum_scrub_interval = absl::Minutes(10);
 
-  // quorate.quorum.founding: whether empty controllers may found the quorum while others are silent.
+  // quorate.quorum.founding: when empty controllers may found the quorum (quorate/history.h).
   Founding founding = Founding::kMajority;
 
   // ---- The application's data plane (NodeDependencies::data_plane) --------------------------------

@@ -78,12 +78,13 @@ struct QuorumMemberOptions {
 
   // The safe start: set all three of the following fields, and leave `format_if_empty` and `quorum.initial_voters`
   // unset. Open then formats an empty directory, and refuses one of another cluster (kWrongCluster) or member
-  // (kWrongReplica). It sets `quorum.founding` to Founding::kAll, so a new quorum begins only once all its members run.
+  // (kWrongReplica). Unless `quorum.founding` is Founding::kNever, it sets that to kAll, so a new quorum begins only
+  // once all its members run.
   //
   // Any text (quorate/cluster_name.h). For a directory that was formatted with a ClusterId, pass that id's ToString().
   std::string cluster_name = {};
   // The voters, as ParseMembers reads them. The member listens at its own address in this list. A host or a port
-  // in `listener.bind` overrides that part of the address; the host "0.0.0.0" means all interfaces.
+  // in `listener.bind` overrides that part of the address; "0.0.0.0" means all IPv4 addresses, and "::" all of IPv6.
   std::string members = {};
   // This member. It must be in `members`, unless it is an observer (`quorum.may_vote` is false).
   NodeId id = kNoNode;

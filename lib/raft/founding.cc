@@ -16,6 +16,11 @@ bool FoundingSurvey::Runs() const {
   return state_.stored.blank && !state_.stored.heard_of_history && state_.log_is_empty() && state_.is_voter();
 }
 
+// Whoever restores a backup or brings existing state has asked for a new quorum.
+bool FoundingSurvey::OnlyJoins() const {
+  return state_.config.founding == Founding::kNever && !state_.is_restoring() && !state_.config.state_precedes_log;
+}
+
 void FoundingSurvey::Step() {
   const bool runs = Runs();
   if (!runs) {
@@ -103,6 +108,7 @@ bool FoundingSurvey::Disregards(const Message& message) const {
 }
 
 bool FoundingSurvey::Decide() {
+  if (OnlyJoins()) return false;
   if (state_.config.observers_keep_data) {
     // M-208: nobody lists the observers, so nobody can ask them. One that runs dials and asks within this time.
     constexpr absl::Duration kRedialMax = absl::Milliseconds(700);
@@ -120,8 +126,8 @@ bool FoundingSurvey::Decide() {
   }
   if (all_empty) return true;
   if (state_.is_restoring()) return false;
-  if (state_.config.founding == Founding::kAll ? !all_answered : voters < MajorityOf(state_.voters_in_force().size()))
-    return false;
+  const bool needs_all = state_.config.founding != Founding::kMajority;
+  if (needs_all ? !all_answered : voters < MajorityOf(state_.voters_in_force().size())) return false;
   absl::Duration wait = state_.timing.FoundingWait();
   // M-200: the wait lets a silent voter say that it has a history. Named disks can't found twice, so they needn't sit
   // out a host's long timeouts.
@@ -168,13 +174,17 @@ std::string FoundingSurvey::Describe() const {
                           " names other initial voters: give all nodes the same list");
     }
   }
+  if (OnlyJoins()) {
+    return "it is empty, and its setting 'founding' says never to found a quorum: check the path of its directory, or "
+           "start the nodes that have the records. A new quorum needs one start with the setting 'all'";
+  }
   if (silent.empty()) return "";
   if (state_.is_restoring()) {
     return absl::StrCat("it waits for every member to answer before it restores its backup; no answer from ",
                         absl::StrJoin(silent, ", "));
   }
   return absl::StrCat("it is empty, and waits for ",
-                      state_.config.founding == Founding::kAll ? "every member" : "a majority",
+                      state_.config.founding == Founding::kMajority ? "a majority" : "every member",
                       " to answer before it founds a quorum; no answer from ", absl::StrJoin(silent, ", "));
 }
 

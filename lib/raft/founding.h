@@ -49,6 +49,7 @@ class FoundingSurvey {
   };
 
   bool Runs() const;
+  bool OnlyJoins() const;
   void AskAll();
   bool Decide();
   Answer Judge(NodeId peer, const Standing& standing) const;
