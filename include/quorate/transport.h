@@ -116,7 +116,7 @@ class Transport {
   [[nodiscard]] virtual bool carries_standing() const { return false; }
 
   // Whether the fields named `repair` arrive (quorate/messages.h). If not, a damaged member gets no copy from its
-  // peers.
+  // peers, and a follower can't Write.
   [[nodiscard]] virtual bool carries_repairs() const { return false; }
 };
 

@@ -428,7 +428,7 @@ void Host::AnswerForAbsent(const Envelope& envelope, const Message& message) {
   // But a seat that names this very disk is a founder's, which this host has yet to take (M-200).
   if (std::holds_alternative<BeginEpochRequest>(message.body) && message.to.directory != disk())
     Join(envelope, Definition::Origin::kRestored);
-  const bool surveys = raft::ProbeAs<raft::FoundingQuestion>(message).has_value();
+  const bool surveys = raft::KindOfProbe(message) == raft::ProbeKind::kFoundingQuestion;
   const std::optional<Definition> known = surveys ? catalog_.Find(message.cluster_id) : std::nullopt;
   if (known.has_value() &&
       (known->generation > envelope.generation ||

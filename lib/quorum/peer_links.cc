@@ -10,7 +10,6 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/apply/inline_executor.h"
-#include "quorum/side_link.h"
 #include "raft/probes.h"
 
 namespace quorate::quorum {
@@ -66,7 +65,7 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
 // A connection may be older than the quorum's level. A peer of any release may show that it has another history.
 bool PeerLinks::Admits(const Message& message) {
   const absl::Status knows = versions_.CheckQuorumLevel(message.from.id, message.from_incarnation);
-  if (knows.ok() || raft::ProbeAs<raft::HistoryCheck>(message).has_value()) return true;
+  if (knows.ok() || raft::KindOfProbe(message) == raft::ProbeKind::kHistoryCheck) return true;
   refused_peers_.Holds(context_.Now(), [&](absl::string_view lasts) {
     context_.Log(LogLevel::kWarning, "quorum",
                  absl::StrCat("event=replica_refused cause=\"", knows.message(), "\"", lasts));
@@ -80,7 +79,7 @@ void PeerLinks::OnMessage(Message message) {
   // executor) is idle.
   context_.strand.Enter([this, message = std::move(message)] {
     if (!context_.runs() || !Admits(message)) return;
-    if (side_ != nullptr && IsSideMessage(message)) return side_->OnSideMessage(message);
+    if (side_ != nullptr && raft::KindOfProbe(message) == raft::ProbeKind::kSide) return side_->OnSideMessage(message);
     if (context_.tenancy != nullptr && !intake_.Admits(message)) return;
     context_.core->Receive(context_.Now(), message);
   });

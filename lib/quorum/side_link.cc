@@ -1,24 +1,11 @@
 #include "quorum/side_link.h"
 
 #include <utility>
-#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 
 namespace quorate::quorum {
-namespace {
-
-// The core counts its request ids from 1, and repairs set bit 62.
-constexpr uint64_t kSideRequestId = uint64_t{1} << 61;
-
-const Bytes* OpaqueBytesOf(const Message& message) {
-  if (const auto* request = std::get_if<ProbeRequest>(&message.body)) return &request->repair;
-  const auto* response = std::get_if<ProbeResponse>(&message.body);
-  return response == nullptr ? nullptr : &response->repair;
-}
-
-}  // namespace
 
 void PutSized(absl::string_view bytes, std::string* out) {
   AppendLittleEndian(static_cast<uint32_t>(bytes.size()), out);
@@ -40,10 +27,6 @@ SideResult TakeSideResult(ByteReader* in) {
 
 absl::Status MalformedCall() {
   return MakeError(Reason::kCorruption, Outcome::kUnknown, "a call between two members arrived malformed");
-}
-
-bool IsSideMessage(const Message& message) {
-  return message.request_id == kSideRequestId && OpaqueBytesOf(message) != nullptr;
 }
 
 absl::Status SideLink::Reaches(NodeId peer) const {
@@ -73,21 +56,19 @@ Bytes SideLink::Wrap(SideTopic topic, absl::string_view bytes) const {
 }
 
 void SideLink::Ask(NodeId peer, SideTopic topic, absl::string_view bytes) {
-  link_.Send(ReplicaKey{peer}, link_.identity()->incarnation, kSideRequestId,
-             ProbeRequest{.epoch = Epoch(), .repair = Wrap(topic, bytes)});
+  link_.Send(ReplicaKey{peer}, link_.identity()->incarnation, raft::kSideRequestId,
+             raft::ProbeRequestWith(Wrap(topic, bytes)));
 }
 
 void SideLink::Answer(const SidePeer& peer, SideTopic topic, absl::string_view bytes) {
-  ProbeResponse probe;
-  probe.repair = Wrap(topic, bytes);
-  link_.Send(peer.replica, peer.process, kSideRequestId, std::move(probe));
+  link_.Send(peer.replica, peer.process, raft::kSideRequestId, raft::ProbeResponseWith(Wrap(topic, bytes)));
 }
 
 std::optional<SideMessage> SideLink::Open(const Message& message) const {
   const TransportIdentity& own = *link_.identity();
   if (message.cluster_id != own.cluster_id || message.from.id == own.self.id) return std::nullopt;
   if (message.IsResponse() && message.request_incarnation != own.incarnation) return std::nullopt;
-  ByteReader in(OpaqueBytesOf(message)->view());
+  ByteReader in(raft::BytesOfProbe(message));
   const auto topic = static_cast<SideTopic>(in.Take<uint8_t>());
   const auto history_high = in.Take<uint64_t>();
   const HistoryId history(Uuid(history_high, in.Take<uint64_t>()));

@@ -16,13 +16,14 @@
 #include "quorum/engine_context.h"
 #include "quorum/peer_links.h"
 #include "quorum/repair/repair_link.h"
+#include "raft/probes.h"
 
 namespace quorate::quorum {
 
 // The level that has side messages, the time in records and the note of SetVoters.
 inline constexpr int16_t kAnyMemberLevel = 3;
 
-enum class SideTopic : uint8_t { kCalls = 1, kClock = 2, kDigest = 3, kRoll = 8, kLag = 12, kProgram = 13 };
+using raft::SideTopic;
 
 // The process that has sent a message.
 struct SidePeer {
@@ -46,8 +47,6 @@ void PutSideResult(const SideResult& result, std::string* out);
 SideResult TakeSideResult(ByteReader* in);
 // For a call or result whose bytes don't decode.
 absl::Status MalformedCall();
-
-bool IsSideMessage(const Message& message);
 
 class SideLink {
  public:

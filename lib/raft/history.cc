@@ -30,7 +30,7 @@ bool AreInConflict(const Standing& a, const Standing& b) {
 
 // Messages of earlier releases and requests for a repair have no standing, but can show a history too.
 bool ShowsHistory(const Message& message) {
-  if (ProbeAs<RepairProbe>(message).has_value()) return true;
+  if (KindOfProbe(message) == ProbeKind::kRepair) return !message.IsResponse();
   const MessageBody& body = message.body;
   if (const auto* vote = std::get_if<VoteRequest>(&body)) return vote->log_end.end > kFoundingEnd;
   if (const auto* fetch = std::get_if<FetchRequest>(&body)) return fetch->fetch_offset > kFoundingEnd;

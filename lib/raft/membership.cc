@@ -230,7 +230,7 @@ void Membership::StepProbe(Leader& role) {
 }
 
 void Membership::AnswerProbe(const Message& message) {
-  if (ProbeAs<RepairProbe>(message).has_value()) return;  // the driver answers
+  if (!ProbeIn(message).has_value()) return;  // the driver answers
   auto response =
       state_.Response<ProbeResponse>(state_.config.may_vote ? PeerError::kNone : PeerError::kInvalidRequest);
   response.kraft_version_min = state_.config.kraft_version_min;

@@ -1,10 +1,7 @@
 // File: raft/probes.h
 //
-// The messages that travel as a ProbeRequest. Applications serialise quorate/messages.h by hand, so its variant can't
-// grow. This file translates, and the rest of the core uses the types below. A seventh message, the bundle between two
-// hosts, never reaches a core (multiraft/links/bundle.h).
-//
-// A core answers all but a RepairProbe alike: with a ProbeResponse, which carries its standing.
+// The messages that travel as a ProbeRequest or ProbeResponse, and the one function that tells them apart. Applications
+// serialise quorate/messages.h by hand, so its variant can't grow (docs/internals/formats/probes.md).
 #ifndef QUORATE_RAFT_PROBES_H_
 #define QUORATE_RAFT_PROBES_H_
 
@@ -12,10 +9,47 @@
 #include <optional>
 #include <variant>
 
+#include "absl/strings/string_view.h"
 #include "quorate/messages.h"
 #include "raft/outbox.h"
 
 namespace quorate::raft {
+
+enum class ProbeKind : uint8_t {
+  kNone,     // no probe
+  kUnknown,  // has bytes under a request id that marks no kind
+  // The core's requests, which have no bytes and no tag. Each has a struct below.
+  kEndpointCheck,
+  kFoundingQuestion,
+  kFounderNotice,
+  kHistoryCheck,
+  kEpochNotice,
+  kCoreAnswer,  // to any of those five; it carries the sender's standing
+  // The request id marks the others, and the field `repair` has their bytes. No core answers them.
+  kRepair,  // a request or its answer (quorum/repair/repair_link.h)
+  kSide,    // likewise (quorum/side_link.h); the first byte is a SideTopic
+  kBundle,  // a request between hosts (multiraft/links/bundle.h)
+  kPulse,   // a response between hosts (multiraft/links/pulse.h)
+};
+
+enum class SideTopic : uint8_t { kCalls = 1, kClock = 2, kDigest = 3, kRoll = 8, kLag = 12, kProgram = 13 };
+
+ProbeKind KindOfProbe(const Message& message);
+
+// ---- The kinds with bytes ----
+
+// A core counts its request ids from 1, and never reaches the first two of these.
+inline constexpr uint64_t kRepairRequestIdBit = uint64_t{1} << 62;  // the low 32 bits name the peer that was asked
+inline constexpr uint64_t kSideRequestId = uint64_t{1} << 61;
+inline constexpr uint64_t kHostLinkRequestId = 1;  // of bundles and pulses
+
+// `bytes` isn't empty.
+MessageBody ProbeRequestWith(Bytes bytes);
+MessageBody ProbeResponseWith(Bytes bytes);
+// Points into `message`. Empty if that is no probe.
+absl::string_view BytesOfProbe(const Message& message);
+
+// ---- The core's requests ----
 
 // A leader asks who listens at an address, before it puts that address into the voter set (M-34).
 struct EndpointCheck {
@@ -45,19 +79,13 @@ struct EpochNotice {
   Epoch epoch;  // the new one, so above 0
 };
 
-// A damaged member asks for a copy. The driver sends and answers it (quorum/repair/repair_link.h).
-struct RepairProbe {
-  Bytes request;  // not empty
-};
-
-using Probe = std::variant<EndpointCheck, FoundingQuestion, FounderNotice, HistoryCheck, EpochNotice, RepairProbe>;
+using Probe = std::variant<EndpointCheck, FoundingQuestion, FounderNotice, HistoryCheck, EpochNotice>;
 
 void SendProbe(Outbox& outbox, const EndpointCheck& check);
 void SendProbe(Outbox& outbox, const FoundingQuestion& question);
 void SendProbe(Outbox& outbox, const FounderNotice& notice);
 void SendProbe(Outbox& outbox, const HistoryCheck& check);
 void SendProbe(Outbox& outbox, const EpochNotice& notice);
-MessageBody BodyOf(RepairProbe probe);
 
 // Both return nullopt for any other message.
 std::optional<Probe> ProbeIn(const Message& message);

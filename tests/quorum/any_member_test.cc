@@ -41,8 +41,9 @@ class SideFaults final : public Transport {
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
   void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
   void Send(Message message) override {
-    if (IsSideMessage(message) && message.IsResponse() && rules_->loses_answers) return;
-    if (IsSideMessage(message)) rules_->repetitions.emplace_back([this, message] { inner_->Send(message); });
+    const bool is_side = raft::KindOfProbe(message) == raft::ProbeKind::kSide;
+    if (is_side && message.IsResponse() && rules_->loses_answers) return;
+    if (is_side) rules_->repetitions.emplace_back([this, message] { inner_->Send(message); });
     inner_->Send(std::move(message));
   }
   void Stop() override { inner_->Stop(); }

@@ -12,6 +12,7 @@
 #include "quorate/status.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/repair/repair_link.h"
+#include "raft/probes.h"
 #include "storage/layout.h"
 #include "storage/segment_format.h"
 #include "support/catch.h"
@@ -478,7 +479,8 @@ TEST_CASE("repair: an answer that is cut short, damaged or from another history 
   const RepairResponse sent{.request = {Offset(5), Offset(6)}, .history = HistoryId(Uuid(1, 2)), .batches = {batch}};
   const auto decode = [](const std::string& bytes) {
     Message message;
-    message.body.emplace<ProbeResponse>().repair = Bytes::FromString(bytes);
+    message.request_id = raft::kRepairRequestIdBit;
+    message.body = raft::ProbeResponseWith(Bytes::FromString(bytes));
     return RepairResponseIn(message);
   };
   std::string bytes(EncodeRepair(sent).view());

@@ -26,11 +26,24 @@ TEST_CASE("Each kind of probe is sent as release 0.4 sends it, and is recognised
   check(FounderNotice{peer, peers_process}, {.blank = true}, peer, peers_process, Epoch(0));
   check(HistoryCheck{peer.id}, {.bound = true, .blank = true}, {peer.id}, own_process, Epoch(0));
   check(EpochNotice{peer, Epoch(4)}, {.bound = true}, peer, own_process, Epoch(4));
+}
 
-  Message message;
-  CHECK_FALSE(ProbeIn(message).has_value());
-  message.body = BodyOf(RepairProbe{Bytes::FromString("range")});
-  CHECK(ProbeAs<RepairProbe>(message).value().request.view() == "range");
+TEST_CASE("A probe that has lost its bytes, or has an unknown mark, is no kind with bytes", "[raft]") {
+  const auto kind = [](uint64_t request_id, MessageBody body) {
+    Message message;
+    message.request_id = request_id;
+    message.body = std::move(body);
+    return KindOfProbe(message);
+  };
+  CHECK(kind(kSideRequestId, VoteRequest{}) == ProbeKind::kNone);
+  // Release 0.3 drops the bytes of a repair, and answers as it does to any probe.
+  CHECK(kind(kRepairRequestIdBit | 2, ProbeRequest{}) == ProbeKind::kEndpointCheck);
+  CHECK(kind(kRepairRequestIdBit | 2, ProbeResponse{}) == ProbeKind::kRepair);
+  // A core's first request has the id of a host's link.
+  CHECK(kind(kHostLinkRequestId, ProbeRequest{}) == ProbeKind::kEndpointCheck);
+  CHECK(kind(kHostLinkRequestId, ProbeResponse{}) == ProbeKind::kCoreAnswer);
+  CHECK(kind(2, ProbeRequestWith(Bytes::FromString("later"))) == ProbeKind::kUnknown);
+  CHECK(kind(2, ProbeResponseWith(Bytes::FromString("later"))) == ProbeKind::kUnknown);
 }
 
 }  // namespace

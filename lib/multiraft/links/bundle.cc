@@ -1,10 +1,10 @@
 #include "multiraft/links/bundle.h"
 
 #include <utility>
-#include <variant>
 
 #include "multiraft/log/log_entries.h"
 #include "quorate/limits.h"
+#include "raft/probes.h"
 #include "transport/admission.h"
 
 namespace quorate::multiraft {
@@ -40,17 +40,17 @@ Message WrapBundle(const TransportIdentity& from, NodeId to, std::string bundle)
           .from_incarnation = from.incarnation,
           .to = {to},
           .request_incarnation = from.incarnation,
-          .request_id = 1,
-          .body = ProbeRequest{.epoch = Epoch(), .repair = Bytes::FromString(std::move(bundle))}};
+          .request_id = raft::kHostLinkRequestId,
+          .body = raft::ProbeRequestWith(Bytes::FromString(std::move(bundle)))};
 }
 
 std::optional<Bundle> BundleIn(const Message& message) {
-  const auto* const probe = std::get_if<ProbeRequest>(&message.body);
-  if (probe == nullptr) return std::nullopt;
-  ByteReader in(probe->repair.view());
+  if (raft::KindOfProbe(message) != raft::ProbeKind::kBundle) return std::nullopt;
+  const absl::string_view bytes = raft::BytesOfProbe(message);
+  ByteReader in(bytes);
   const std::optional<BundleHeader> header = TakeBundleHeader(&in);
   if (!header.has_value()) return std::nullopt;
-  return Bundle{message.from.id, message.from_incarnation, *header, probe->repair.view().substr(BundleHeader::kBytes)};
+  return Bundle{message.from.id, message.from_incarnation, *header, bytes.substr(BundleHeader::kBytes)};
 }
 
 void WriteBundleHeader(const BundleHeader& header, char* out) {

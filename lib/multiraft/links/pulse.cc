@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <string>
 #include <utility>
-#include <variant>
 
 #include "base/little_endian.h"
+#include "raft/probes.h"
 
 namespace quorate::multiraft {
 namespace {
@@ -34,22 +34,19 @@ Message WrapPulse(const TransportIdentity& from, NodeId to, IncarnationId proces
   AppendAge(pulse.vitals.backlog, &bytes);
   AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.is_overloaded), &bytes);
   AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.lacks_disk), &bytes);
-  ProbeResponse probe;
-  probe.repair = Bytes::FromString(std::move(bytes));
   return {.cluster_id = from.cluster_id,
           .from = from.self,
           .from_incarnation = from.incarnation,
           .to = {to},
           .request_incarnation = process,
-          .request_id = 1,
-          .body = std::move(probe)};
+          .request_id = raft::kHostLinkRequestId,
+          .body = raft::ProbeResponseWith(Bytes::FromString(std::move(bytes)))};
 }
 
 // A later release may append fields.
 std::optional<Pulse> PulseIn(const Message& message) {
-  const auto* const probe = std::get_if<ProbeResponse>(&message.body);
-  if (probe == nullptr) return std::nullopt;
-  ByteReader in(probe->repair.view());
+  if (raft::KindOfProbe(message) != raft::ProbeKind::kPulse) return std::nullopt;
+  ByteReader in(raft::BytesOfProbe(message));
   if (in.Take<uint8_t>() != kPulseVersion) return std::nullopt;
   Pulse pulse{.number = in.Take<uint64_t>()};
   pulse.received = in.Take<uint64_t>();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <string>
-#include <variant>
 
 #include "base/little_endian.h"
 #include "base/retry.h"
@@ -16,8 +15,6 @@
 namespace quorate::quorum {
 namespace {
 
-// Marks the request ids of repairs. The core counts its own from 1.
-constexpr uint64_t kRepairIdBit = uint64_t{1} << 62;
 constexpr int kRoundsPerPiece = 3;  // a repeated piece delays the next one on a slow link
 constexpr int kSilentRoundsMax = 12;
 
@@ -43,8 +40,8 @@ Bytes TakeBlob(ByteReader* in) {
   return Bytes::FromString(std::string(in->TakeString<uint32_t>(limits::kBatchBytesMax)));
 }
 
-std::optional<RepairRequest> ParseRepairRequest(const Bytes& bytes) {
-  ByteReader in(bytes.view());
+std::optional<RepairRequest> ParseRepairRequest(absl::string_view bytes) {
+  ByteReader in(bytes);
   RepairRequest request;
   request.from = Offset(in.Take<int64_t>());
   request.until = Offset(in.Take<int64_t>());
@@ -94,15 +91,14 @@ Bytes EncodeRepair(const RepairResponse& response) {
 }
 
 std::optional<RepairRequest> RepairRequestIn(const Message& message) {
-  const auto probe = raft::ProbeAs<raft::RepairProbe>(message);
-  return probe.has_value() ? ParseRepairRequest(probe->request) : std::nullopt;
+  if (raft::KindOfProbe(message) != raft::ProbeKind::kRepair || message.IsResponse()) return std::nullopt;
+  return ParseRepairRequest(raft::BytesOfProbe(message));
 }
 
 std::optional<RepairResponse> RepairResponseIn(const Message& message) {
-  const auto* probe = std::get_if<ProbeResponse>(&message.body);
-  if (probe == nullptr) return std::nullopt;
-  ByteReader in(probe->repair.view());
-  const std::optional<RepairRequest> request = ParseRepairRequest(TakeBlob(&in));
+  if (raft::KindOfProbe(message) != raft::ProbeKind::kRepair || !message.IsResponse()) return std::nullopt;
+  ByteReader in(raft::BytesOfProbe(message));
+  const std::optional<RepairRequest> request = ParseRepairRequest(TakeBlob(&in).view());
   if (!request.has_value()) return std::nullopt;
   RepairResponse response{.request = *request};
   const auto history_high = in.Take<uint64_t>();
@@ -146,15 +142,13 @@ absl::Status RepairLink::Start(const TransportIdentity& identity) {
 }
 
 void RepairLink::Ask(NodeId peer, const RepairRequest& request) {
-  Send(ReplicaKey{peer}, identity_->incarnation, kRepairIdBit | static_cast<uint32_t>(peer.value()),
-       raft::BodyOf(raft::RepairProbe{EncodeRepair(request)}));
+  Send(ReplicaKey{peer}, identity_->incarnation, raft::kRepairRequestIdBit | static_cast<uint32_t>(peer.value()),
+       raft::ProbeRequestWith(EncodeRepair(request)));
 }
 
 void RepairLink::Answer(const Message& asked, RepairResponse response) {
   std::erase_if(response.batches, [&](const Batch& batch) { return batch.end_offset() > response.request.until; });
-  ProbeResponse probe;
-  probe.repair = EncodeRepair(response);
-  Send(asked.from, asked.request_incarnation, asked.request_id, std::move(probe));
+  Send(asked.from, asked.request_incarnation, asked.request_id, raft::ProbeResponseWith(EncodeRepair(response)));
 }
 
 void RepairLink::Send(const ReplicaKey& to, IncarnationId asker, uint64_t request_id, MessageBody body) {
@@ -168,14 +162,10 @@ void RepairLink::Send(const ReplicaKey& to, IncarnationId asker, uint64_t reques
 }
 
 void RepairLink::OnMessage(Message message) {
-  const bool answers = std::holds_alternative<ProbeResponse>(message.body);
-  if ((message.request_id & kRepairIdBit) == 0 ||
-      (!answers && !raft::ProbeAs<raft::RepairProbe>(message).has_value())) {
-    return others_->OnMessage(std::move(message));
-  }
+  if (raft::KindOfProbe(message) != raft::ProbeKind::kRepair) return others_->OnMessage(std::move(message));
   if (message.cluster_id != identity_->cluster_id || message.from.id == identity_->self.id) return;
   if (message.from.id < NodeId(0) || message.from.directory.is_zero()) return;
-  if (!answers || message.request_incarnation == identity_->incarnation) on_repair_(std::move(message));
+  if (!message.IsResponse() || message.request_incarnation == identity_->incarnation) on_repair_(std::move(message));
 }
 
 void PieceRequests::Offer(NodeId peer, LogPosition id) {
