@@ -21,6 +21,7 @@
 #include "base/threads.h"
 #include "quorate/record.h"
 #include "quorum/calls/write_session.h"
+#include "service/by_key/call_window.h"
 #include "service/by_key/router_inbox.h"
 #include "service/client/call_errors.h"
 #include "service/client/server_watch.h"
@@ -89,6 +90,7 @@ class KeyRouterImpl final : public KeyRouter {
     int32_t index = 0;
     bool is_gone = false;  // the name belongs to another topic now
     std::set<uint64_t> calls;
+    CallWindow::Share share;
 
     quorum::WriteSession session{quorum::WriteSession::Caller::kRemote};
     bool is_writing = false;  // it is in `writing_`
@@ -172,7 +174,6 @@ class KeyRouterImpl final : public KeyRouter {
   void Expire(uint64_t number);
   void Sweep();
   void ShedStuckCalls(Instant now);
-  bool IsHalfFree();
 
   static KeyRequest RequestTo(const Partition& partition, KeyRequest::Kind kind);
   template <typename Then>
@@ -191,13 +192,11 @@ class KeyRouterImpl final : public KeyRouter {
   std::atomic<uint64_t> sent_ = 0;
   std::atomic<uint64_t> retries_ = 0;
   std::atomic<uint64_t> redirects_ = 0;
-  std::atomic<bool> is_crowded_ = false;  // from a refusal by the window until no call is stuck
+  CallWindow window_{{parts_.window, parts_.window_bytes}};
 
   Mutex closing_;  // held by Close
   Mutex mutex_;
   std::atomic<bool> is_closed_ = false;  // changes with mutex_ held
-  size_t admitted_ QUORATE_GUARDED_BY(mutex_) = 0;
-  size_t admitted_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool is_routing_due_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<Arrival> arrivals_ QUORATE_GUARDED_BY(mutex_);
 
@@ -228,17 +227,11 @@ absl::Status KeyRouterImpl::Admit(KeyCall* call) {
                      absl::StrCat("a topic's name has 1 to ", limits::kTopicNameBytesMax, " bytes"));
   }
   bytes += call->key.size();
-  const Instant deadline = Now() + call->timeout;
+  const Instant now = Now();
+  const Instant deadline = now + call->timeout;
   const MutexLock lock(mutex_);
   if (is_closed_) return FinalHere(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the client was closed"));
-  if (admitted_ >= parts_.window || admitted_bytes_ + bytes > parts_.window_bytes) {
-    is_crowded_ = true;
-    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     absl::StrCat(admitted_, " calls with ", admitted_bytes_, " bytes have no answer yet (limits: ",
-                                  parts_.window, " calls, ", parts_.window_bytes, " bytes)"));
-  }
-  ++admitted_;
-  admitted_bytes_ += bytes;
+  if (absl::Status full = window_.Admit(now, bytes); !full.ok()) return full;
   RouteSoon();
   arrivals_.push_back({std::move(*call), bytes, deadline});
   return absl::OkStatus();
@@ -272,6 +265,7 @@ uint64_t KeyRouterImpl::Enlist(Open call) {
 KeyRouterImpl::Open KeyRouterImpl::Delist(uint64_t number) {
   Open call = std::move(open_.extract(number).mapped());
   (call.partition == nullptr ? topics_[call.given.topic].unrouted : call.partition->calls).erase(number);
+  if (call.partition != nullptr && call.given.is_query) window_.Refund(&call.partition->share, call.bytes);
   return call;
 }
 
@@ -297,6 +291,15 @@ void KeyRouterImpl::Route(Arrival&& call) {
     partition->index = index;
     partition->target = Guess(partition.get(), absl::ZeroDuration());
   }
+  // A question to all partitions needs each one, and takes only one place in it.
+  if (!given.choose_partition && !window_.IsModest(partition->share) && window_.IsCrowded(Now())) {
+    window_.StayCrowded(Now());
+    return Complete(given.done, call.bytes,
+                    MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                              absl::StrCat(topic.name, "-", index, " must leave room for other partitions: its ",
+                                           window_.Describe(partition->share))));
+  }
+  window_.Charge(&partition->share, call.bytes);
   if (given.is_query) return Send(Enlist({std::move(given), call.bytes, call.deadline, partition}));
   partition->session.Add({.records = std::move(given.records),
                           .bytes = call.bytes,
@@ -347,6 +350,7 @@ void KeyRouterImpl::SendWrites() {
 void KeyRouterImpl::CompleteWrites(Partition& partition) {
   if (partition.is_gone) partition.session.FailUncarried(TopicWasReplaced());
   for (auto& [write, result] : partition.session.TakeEnded()) {
+    window_.Refund(&partition.share, write.bytes);
     // M-221: the successor of a deleted topic gets no write that the deleted one may have applied.
     if (partition.is_gone && !is_closed_ && result.status() == TopicWasReplaced()) {
       Route({{.topic = partition.topic->name,
@@ -365,11 +369,7 @@ void KeyRouterImpl::CompleteWrites(Partition& partition) {
 }
 
 void KeyRouterImpl::Complete(KeyDone& done, size_t bytes, absl::StatusOr<Proposed> result) {
-  {
-    const MutexLock lock(mutex_);
-    --admitted_;
-    admitted_bytes_ -= bytes;
-  }
+  window_.Release(bytes);
   if (!result.ok() && is_closed_) result = FinalHere(result.status());
   CallBack(done, std::move(result));
 }
@@ -540,7 +540,7 @@ void KeyRouterImpl::Sweep() {
     if (partition->is_writing) writing_.push_back(partition);
   }
   SendWrites();
-  if (is_crowded_.exchange(false)) ShedStuckCalls(now);
+  if (window_.IsCrowded(now)) ShedStuckCalls(now);
   for (auto& [name, topic] : topics_) {
     if (!topic.unrouted.empty()) LookUp(&topic);
   }
@@ -551,7 +551,7 @@ void KeyRouterImpl::Sweep() {
   if (!open_.empty() || !writing_.empty()) SweepLater();
 }
 
-// The calls to one partition without a majority would fill the window, and so lock all other partitions out.
+// A partition without a majority ends no calls, so refusing its new ones frees no room for the others.
 void KeyRouterImpl::ShedStuckCalls(Instant now) {
   const auto is_long = [now](std::optional<Instant> since) { return now - since.value_or(now) >= kLongTrouble; };
   std::vector<uint64_t> stuck;
@@ -562,22 +562,17 @@ void KeyRouterImpl::ShedStuckCalls(Instant now) {
     const bool is_silent =
         is_long(call.partition->silent_since) && (heard == heard_at_.end() || is_long(heard->second));
     if (!is_silent && !is_long(call.partition->failing_since)) continue;
-    is_crowded_ = true;
+    window_.StayCrowded(now);
     // A refusal that is on its way gives the write a known outcome.
     const bool is_opening = call.proposal.has_value() && call.proposal->id.opens_session();
     if (is_silent || is_opening || !call.may_have_applied()) stuck.push_back(number);
   }
-  for (; !stuck.empty() && !IsHalfFree(); stuck.pop_back()) {
+  for (; !stuck.empty() && !window_.IsHalfFree(); stuck.pop_back()) {
     const Partition& partition = *open_.at(stuck.back()).partition;
     Finish(stuck.back(), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                    absl::StrCat(partition.topic->name, "-", partition.index,
                                                 " gives no results, and too many calls are open")));
   }
-}
-
-bool KeyRouterImpl::IsHalfFree() {
-  const MutexLock lock(mutex_);
-  return admitted_ <= parts_.window / 2 && admitted_bytes_ <= parts_.window_bytes / 2;
 }
 
 void KeyRouterImpl::Close() {
