@@ -2,7 +2,8 @@
 set(sqlite_parts clock.cc connection.cc copies.cc digest.cc files.cc first_schema.cc functions.cc migration_room.cc
                  migrations.cc permissions.cc runner.cc sql_value.cc statement_cache.cc stored_calls.cc tokens.cc
                  transaction.cc)
-list(APPEND sqlite_parts errors.cc file_failures.cc foreign_keys.cc migration_watch.cc settings.cc step_limit.cc)
+list(APPEND sqlite_parts errors.cc file_failures.cc foreign_keys.cc migration_watch.cc settings.cc step_limit.cc
+     virtual_tables.cc)
 list(APPEND sqlite_parts read_connection.cc views.cc)
 list(TRANSFORM sqlite_parts PREPEND sqlite/)
 set(rocksdb_parts rocksdb_changes.cc rocksdb_folder.cc rocksdb_reads.cc rocksdb_views.cc)

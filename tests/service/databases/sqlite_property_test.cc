@@ -68,6 +68,12 @@ std::string DrawSql(absl::string_view pattern, Random& random) {
         "INSERT INTO words (words, rank) VALUES ($g, $n + 1)", "INSERT INTO search (search) VALUES ($h)",
         "UPDATE boxes SET b = b + $n WHERE a < $i",
         "DELETE FROM boxes WHERE id IN (SELECT id FROM boxes WHERE b > $n)"}},
+      // An R-tree of several nodes. The order of its rows follows from the log only under the second rules.
+      {'b',
+       {"WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < $n9) $a",
+        "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9$n) $a;;SELECT json($v)",
+        "DELETE FROM boxes WHERE a BETWEEN $n0 AND $n0 + 40;;SELECT group_concat(id) FROM boxes WHERE a > 0"}},
+      {'a', {"INSERT INTO boxes SELECT NULL, i * $n7 % 101, 101 + i FROM n"}},
       {'k',
        {"SELECT rowid, round(rank, 9) FROM words('$n') ORDER BY rank LIMIT 3",
         "SELECT rowid, round(rank, 9) FROM search('$n OR $n') ORDER BY rank LIMIT 3", "SELECT * FROM search('$n')",
@@ -304,7 +310,10 @@ TEST_CASE("Random SQL gives equal results and digests on unlike replicas") {
     INFO("QUORATE_SQL_SEEDS=" << seed << ".." << seed);
     Xoshiro random(seed);
     SqlTexts log;
-    while (std::ssize(log) < SqlLogRun::kRecords) log.push_back(DrawSql("$r", random));
+    while (std::ssize(log) < SqlLogRun::kRecords) {
+      const bool has_rules_2 = seed % 2 == 1 && std::ssize(log) > 2 * SqlLogRun::kRecordsPerMigration;
+      log.push_back(DrawSql(has_rules_2 && random.Below(6) == 0 ? "$b" : "$r", random));
+    }
     log.emplace_back("the digest");
     const SqlTexts expected = SqlLogRun(log, seed % 2 == 1, {"UTC0", 0, 1, 0}, random.Next()).Run();
     int refused = 0, applied = 0;

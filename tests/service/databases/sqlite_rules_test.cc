@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/substitute.h"
 #include "quorate/log_sink.h"
 #include "service/databases/sole_member.h"
 #include "service/databases/sql_replica.h"
@@ -128,6 +129,7 @@ TEST_CASE("An R-tree's shape ignores a restart under the second rules, and an un
   const testing::TempDir root;
   const std::string tables = R"(
       CREATE VIRTUAL TABLE free USING rtree (id, x0, x1, y0, y1); CREATE TABLE jobs (courier NOT NULL);
+      CREATE TABLE app_config (a);
       CREATE VIRTUAL TABLE notes USING fts5 (a); INSERT INTO notes (notes, rank) VALUES ('automerge', 8))";
   const auto shape_after = [&](const std::string& event) {
     auto replica = std::make_unique<SecondRules>(root / event, tables, "", from);
@@ -135,7 +137,11 @@ TEST_CASE("An R-tree's shape ignores a restart under the second rules, and an un
     REQUIRE(replica->Write("WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 211) "
                            "INSERT INTO free SELECT i, i*7919%1000, i*7919%1000, i*i%997, i*i%997 FROM n") == "");
     if (event == "refusal") {
-      REQUIRE(replica->Write("INSERT INTO notes VALUES (1);;INSERT INTO jobs VALUES (NULL)").starts_with("refused"));
+      REQUIRE(replica->Write("INSERT INTO notes (notes) VALUES ('rebuild')") == "");
+      REQUIRE(replica
+                  ->Write("INSERT INTO notes VALUES (1);;INSERT INTO app_config VALUES (1);;"
+                          "INSERT INTO jobs VALUES (NULL)")
+                  .starts_with("refused"));
     } else if (event == "restart") {
       replica.reset();
       replica = std::make_unique<SecondRules>(root / event, tables, "", from);
@@ -146,6 +152,28 @@ TEST_CASE("An R-tree's shape ignores a restart under the second rules, and an un
   const std::string undisturbed = shape_after("nothing");
   CHECK(shape_after("refusal") == undisturbed);
   if (from == 2) CHECK(shape_after("restart") == undisturbed);
+}
+
+TEST_CASE("Few records that change an R-tree make the connection read the schema again") {
+  const testing::TempDir root;
+  SecondRules replica(root.path(), "CREATE VIRTUAL TABLE boxes USING rtree (id, a, b); CREATE TABLE own_node (a)", "");
+  REQUIRE(replica.Migrate(2) == "");
+  REQUIRE(replica.Write("SELECT 1") == "1");
+  sqlite3_stmt* witness = nullptr;
+  REQUIRE(sqlite3_prepare_v2(replica.db(), "SELECT a FROM own_node", -1, &witness, nullptr) == SQLITE_OK);
+  const auto readings_for = [&](absl::string_view text) {
+    for (int id = 0; id < 300; ++id) {
+      CHECK(replica.ApplyAll({absl::Substitute(text, id, id * 7919 % 1000)})[0] == "");
+      sqlite3_step(witness);
+      sqlite3_reset(witness);
+    }
+    return sqlite3_stmt_status(witness, SQLITE_STMTSTATUS_REPREPARE, 1);
+  };
+  CHECK(readings_for("INSERT INTO boxes VALUES ($0, $1, $1)") == 0);
+  CHECK(readings_for("INSERT INTO own_node VALUES ($0);;DELETE FROM own_node WHERE a = $0") == 0);
+  const int readings = readings_for("DELETE FROM boxes WHERE id = $0");
+  CHECK((readings > 0 && readings < 30));
+  sqlite3_finalize(witness);
 }
 
 TEST_CASE("A migration may use a temporary table that is gone at its end") {

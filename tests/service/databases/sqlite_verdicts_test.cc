@@ -106,6 +106,34 @@ TEST_CASE("A refused record leaves nothing of a full-text index that it has made
   CHECK(replica.Write("INSERT INTO docs (docs) VALUES ('integrity-check')") == "");
 }
 
+TEST_CASE("A refused record before the first migration leaves nothing of a full-text index that it has made") {
+  const testing::TempDir root;
+  SqlReplica replica({.directory = root.path(), .migrations = {""}});
+  REQUIRE(replica.Open().ok());
+  replica.apply = [&](const CommittedRecord& record) {
+    std::string words;
+    *record.refusal = replica.Run(record.data, &words);
+    return absl::OkStatus();
+  };
+  const SqlTexts verdicts = replica.ApplyAll(
+      {"CREATE TABLE t (a)", "CREATE VIRTUAL TABLE docs USING fts5 (a);;INSERT INTO docs VALUES ('ant');;SELEC"});
+  CHECK_THAT(verdicts[1], matchers::Contains("refused: "));
+  CHECK(replica.Conclude("") == "");
+  CHECK(replica.Read("SELECT name FROM sqlite_schema WHERE name NOT LIKE 'quorate%'") == "t");
+}
+
+TEST_CASE("A refused change of a full-text index's rank is undone after a change that was kept") {
+  const testing::TempDir root;
+  SqlReplica replica(root.path(), "CREATE VIRTUAL TABLE Docs USING fts5 (a, b); INSERT INTO docs VALUES ('ant', 'b')");
+  const std::string search = "SELECT rank FROM docs ('ant')";
+  REQUIRE(replica.Write("INSERT INTO docs (docs, rank) VALUES ('rank', 'bm25(2, 1)')") == "");
+  const std::string kept = replica.Write(search);
+  CHECK_THAT(
+      replica.Write("INSERT INTO docs (docs, rank) VALUES ('rank', 'bm25(9, 1)');;" + search + ";;SELECT json('{')"),
+      matchers::Contains("refused: "));
+  CHECK(replica.Write(search) == kept);
+}
+
 std::string CountingTo(int rows) {
   return absl::StrCat("WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ", rows, ") ");
 }

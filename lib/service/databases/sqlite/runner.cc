@@ -23,26 +23,35 @@ void CountClientRow(SqlScope& scope, const SqlRow& row, size_t* bytes) {
   if (*bytes > kClientRowsBytesMax) scope.Refuse("the rows take more than 64 MiB");
 }
 
-// This waits for the first scope, so that a program without migrations keeps its hooks and SQLite's functions.
-absl::Status SqlRunner::InstallRules() {
-  if (has_rules_) return absl::OkStatus();
+// This also makes SQLite prepare all statements again, the inner ones of virtual tables too.
+void SqlRunner::SetAuthorizer() {
   const auto authorize = [](void* self, int action, const char* first, const char* second, const char* database,
                             const char*) {
     auto& runner = *static_cast<SqlRunner*>(self);
-    if (action == SQLITE_INSERT && IsNamedAsFts5Settings(first)) runner.may_have_configured_ = true;
+    if (action == SQLITE_INSERT && IsNamedAsFts5Settings(first))
+      runner.may_have_configured_ |= !runner.virtual_tables_ || runner.virtual_tables_->HasFts5Settings(first);
     SqlScope* const scope = runner.scope_;
     return scope == nullptr ? SQLITE_OK : AuthorizeSql(*scope, action, first, second, database);
   };
+  sqlite3_set_authorizer(db_, authorize, this);
+}
+
+// This waits for the first scope, so that a program without migrations keeps its hooks and SQLite's functions.
+absl::Status SqlRunner::InstallRules() {
+  if (has_rules_) return absl::OkStatus();
   const auto watch_row = [](void* self, int action, const char*, const char* table, sqlite3_int64 rowid) {
     auto& runner = *static_cast<SqlRunner*>(self);
-    if (absl::EndsWithIgnoreCase(table, "_node")) runner.may_have_changed_rtree_ = true;
     SqlScope* const scope = runner.scope_;
-    if (scope == nullptr || action == SQLITE_DELETE) return;
+    if (scope == nullptr) return;
+    if (action == SQLITE_DELETE) {
+      scope->removes_rtree_node |= runner.virtual_tables_ && runner.virtual_tables_->HasRtreeNodes(table);
+      return;
+    }
     if (rowid == kAutomergeRow && absl::EndsWith(table, "_stat")) scope->may_set_automerge = true;
     // After the largest rowid, SQLite picks new ones at random, or reports a full disk.
     if (rowid == INT64_MAX) scope->Refuse("the largest rowid is reserved");
   };
-  sqlite3_set_authorizer(db_, authorize, this);
+  SetAuthorizer();
   sqlite3_update_hook(db_, watch_row, this);
   sqlite3_db_config(db_, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
   absl::Status installed = functions_.Install();
@@ -53,9 +62,13 @@ absl::Status SqlRunner::InstallRules() {
 void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
   scope.fault = InstallRules();
   const bool writes = scope.kind != SqlScope::Kind::kRead;
-  if (scope.has_rules_2) scope.fault.Update(ForgetChangedRtrees());
   if (writes) scope.fault.Update(ReadSchemaIfDue());
-  if (scope.kind == SqlScope::Kind::kRecord) scope.fault.Update(FindBorrowedColumns(scope));
+  if (scope.kind == SqlScope::Kind::kRecord) {
+    scope.fault.Update(ReadVirtualTablesIfDue());
+    scope.has_borrowed_columns = virtual_tables_ && virtual_tables_->has_borrowed_columns();
+    // Settings that earlier records wrote are kept. The authorizer must see this record's own write.
+    if (has_rules_ && std::exchange(may_have_configured_, false)) SetAuthorizer();
+  }
   // ALTER TABLE takes more steps if TEMP is open, which any read may have made it.
   if (scope.kind == SqlScope::Kind::kRecord && !scope.counts_roughly)
     scope.fault.Update(FindsOwn("SELECT 1 FROM temp.sqlite_schema").status());
@@ -105,42 +118,28 @@ absl::Status SqlRunner::ReadSchemaIfDue() {
   return ExecSqlite(db_, "PRAGMA writable_schema = RESET");
 }
 
-// An R-tree's connection remembers how its last insert went, even one that was rolled back. That decides where a
-// deletion moves other rows, and so their order. Each record therefore finds the R-trees as after a restart.
-absl::Status SqlRunner::ForgetChangedRtrees() {
-  if (!std::exchange(may_have_changed_rtree_, false)) return absl::OkStatus();
-  const absl::StatusOr<bool> has_any = FindsOwn(
-      "SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table' "
-      "AND (instr(lower(sql), 'rtree') OR instr(lower(sql), 'geopoly'))");
-  if (has_any.value_or(false)) ForgetSchema();
-  return has_any.status();
-}
-
-absl::Status SqlRunner::FindBorrowedColumns(SqlScope& scope) {
-  if (!has_borrowed_columns_.has_value()) {
-    const absl::StatusOr<bool> has_any = FindsOwn(
-        "SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table' "
-        "AND instr(lower(sql), 'fts4') AND instr(lower(sql), 'content')");
-    if (!has_any.ok()) return has_any.status();
-    has_borrowed_columns_ = *has_any;
-  }
-  scope.has_borrowed_columns = *has_borrowed_columns_;
+absl::Status SqlRunner::ReadVirtualTablesIfDue() {
+  if (virtual_tables_.has_value()) return absl::OkStatus();
+  absl::StatusOr<VirtualTables> tables = VirtualTables::Read(db_);
+  if (!tables.ok()) return Failure();
+  virtual_tables_ = *std::move(tables);
   return absl::OkStatus();
 }
 
 // Release 1.0 never does this, and it changes what an R-tree does next. So it must not happen without need.
 absl::Status SqlRunner::ReconnectVirtualTables() {
   if (!may_have_configured_) return absl::OkStatus();
-  const absl::StatusOr<bool> has_any =
-      FindsOwn("SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table' AND instr(lower(sql), 'fts5')");
-  if (!has_any.ok() || !*has_any) return has_any.status();
+  // Before the first migration, records change the schema outside of a scope.
+  const absl::StatusOr<VirtualTables> tables = VirtualTables::Read(db_);
+  if (!tables.ok()) return Failure();
+  if (!tables->has_fts5()) return absl::OkStatus();
   ForgetSchema();
   return ReadSchemaIfDue();
 }
 
 void SqlRunner::ForgetSchema() {
   must_read_schema_ = true;
-  has_borrowed_columns_.reset();
+  virtual_tables_.reset();
   ForgetStatements();
 }
 

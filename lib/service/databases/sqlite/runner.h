@@ -15,6 +15,7 @@
 #include "service/databases/sqlite/functions.h"
 #include "service/databases/sqlite/scope.h"
 #include "service/databases/sqlite/statement_cache.h"
+#include "service/databases/sqlite/virtual_tables.h"
 
 namespace quorate::databases {
 
@@ -58,10 +59,10 @@ class SqlRunner {
   absl::Status ReconnectVirtualTables();
 
  private:
+  void SetAuthorizer();
   absl::Status InstallRules();
   absl::Status ReadSchemaIfDue();
-  absl::Status ForgetChangedRtrees();
-  absl::Status FindBorrowedColumns(SqlScope& scope);
+  absl::Status ReadVirtualTablesIfDue();
   void RefuseAutomerge(SqlScope& scope);
   [[nodiscard]] bool IsMistakeInScope() const;
   void ForgetStatements();
@@ -78,9 +79,8 @@ class SqlRunner {
   SqlScope* scope_ = nullptr;
   bool has_rules_ = false;
   bool must_read_schema_ = false;
-  bool may_have_configured_ = true;  // a full-text index, since the virtual tables were connected
-  bool may_have_changed_rtree_ = false;
-  std::optional<bool> has_borrowed_columns_;  // see SqlScope; unknown after a change of the schema
+  bool may_have_configured_ = true;              // a full-text index, since the last record began
+  std::optional<VirtualTables> virtual_tables_;  // unknown from a change of the schema until the next record
   ExtendedSqlCodes codes_;
   SqlFunctions functions_;
   // SQLite authorizes a statement when it is prepared, so a record can't use one that a read has left.

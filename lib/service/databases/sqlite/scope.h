@@ -52,6 +52,7 @@ struct SqlScope {
   bool has_new_virtual_table = false;  // no savepoint has begun since it was made
   bool counts_steps = true;
   bool has_borrowed_columns = false;              // at its start, an FTS4 index may have those of another table
+  bool removes_rtree_node = false;                // of an R-tree that existed at its start
   uint64_t file_failures = SqliteFileFailures();  // at its start
   bool has_rolled_back = false;                   // to a savepoint of the application's
   bool is_count_close = false;                    // the verdict needs an exact count of steps

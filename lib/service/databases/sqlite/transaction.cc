@@ -17,6 +17,10 @@ bool ViolatesDeferredKey(sqlite3* db) {
   return violates != 0;
 }
 
+bool HasVirtualTable(sqlite3* db) {
+  return SqliteNumber(db, "SELECT 1 FROM main.sqlite_schema WHERE rootpage = 0 AND type = 'table'") != 0;
+}
+
 constexpr char kUsedUpCounters[] = "FROM main.sqlite_sequence WHERE CAST(seq AS INTEGER) = 9223372036854775807";
 
 // Also true if the schema can't be read, so that the query which follows reports that.
@@ -30,7 +34,11 @@ bool HasSqlCounters(sqlite3* db) {
 bool SharedTransaction::Attempt::Refine(const SqlScope& scope) {
   // An FTS4 index reads its content table's columns when it connects, which any earlier read may have made it do. That
   // matters once the record has dropped the table.
-  if (scope.changes_schema && scope.has_borrowed_columns && !reconnects) {
+  const bool may_borrow_columns = scope.changes_schema && scope.has_borrowed_columns;
+  // An R-tree's connection remembers how its last insert went, even one that was rolled back. That decides where the
+  // rows of a removed node go, and so their order.
+  const bool moves_rtree_rows = scope.has_rules_2 && scope.removes_rtree_node;
+  if ((may_borrow_columns || moves_rtree_rows) && !reconnects) {
     reconnects = true;
   } else if (scope.is_count_close && steps == Steps::kRough) {
     steps = Steps::kExact;
@@ -111,7 +119,7 @@ absl::Status SharedTransaction::KeepRecord(SqlScope& scope) {
 
 absl::Status SharedTransaction::UndoRecord(bool has_changed_rows) {
   absl::Status undone;
-  // The runner can't enlist a virtual table that was made through db(), so only a whole rollback reaches it.
+  // The runner can't enlist a virtual table that it hasn't seen being made, so only a whole rollback reaches it.
   if (IsInTransaction(db_) && record_->has_new_virtual_table && is_repeatable_) return runner_->RunOwn("ROLLBACK");
   if (IsInTransaction(db_)) {
     undone = runner_->RunOwn("ROLLBACK TO quorate_record");
@@ -131,6 +139,8 @@ absl::StatusOr<SharedTransaction::Ending> SharedTransaction::ApplyWhole(const Co
   record_ = &scope;
   const absl::Cleanup leave = [this] { record_ = nullptr; };
   const int64_t changes = sqlite3_total_changes64(db_);
+  const auto schema_version = [&] { return is_early ? SqliteNumber(db_, "PRAGMA main.schema_version") : 0; };
+  const int64_t first_schema_version = schema_version();
   absl::Status refusal;
   CommittedRecord passed = record;
   passed.refusal = &refusal;
@@ -140,6 +150,8 @@ absl::StatusOr<SharedTransaction::Ending> SharedTransaction::ApplyWhole(const Co
   absl::Status returned;
   const auto call = [&] { returned = apply_(passed); };
   is_early ? call() : runner_->Within(scope, call);
+  // No authorizer watches an early record, so after a change of the schema any virtual table may be new.
+  if (schema_version() != first_schema_version) scope.has_new_virtual_table |= HasVirtualTable(db_);
 
   if (!scope.fault.ok()) return scope.fault;
   if (attempt->Refine(scope)) {
