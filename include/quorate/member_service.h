@@ -4,7 +4,7 @@
 //
 //   options.tls = tls;                                // for peers, clients and commands
 //   options.authorize = MayCall;                      // likewise
-//   options.clients = {.query = Get};                 // link quorate::service
+//   options.clients = {.query = Get};                 // for a ProposalClient
 //   options.admin = quorate::AdminCommands();         // link quorate::requests
 //   options.http = quorate::StatusServer(":8080");    // link quorate::status
 #ifndef QUORATE_MEMBER_SERVICE_H_

@@ -1,6 +1,6 @@
 // File: quorate/proposal_service.h
 //
-// Lets programs outside of this process propose to a QuorumNode and read from it, over gRPC
+// Lets programs outside of this process propose to a QuorumNode and read from it, over quorate's TCP protocol or gRPC
 // (proto/quorate/v1/proposals.proto), so that a host needn't write a service of its own:
 //
 //   quorate::ProposalServiceOptions options;

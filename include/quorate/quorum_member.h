@@ -107,7 +107,7 @@ struct QuorumMemberOptions {
   // Decides on peers, remote clients and admin commands. It needs `tls` with client_auth. Null: whoever `tls` admits
   // may do everything.
   MemberAuthorizer authorize = {};
-  std::optional<RemoteClients> clients = {};  // serves ProposalClient and proposals.proto on the port; not with OpenTcp
+  std::optional<RemoteClients> clients = {};  // serves ProposalClient on the port, and with Open also proposals.proto
   MemberService::Factory admin = {};          // AdminCommands(); not with OpenTcp
   MemberService::Factory http = {};           // StatusServer(":8080")
 
@@ -150,8 +150,8 @@ class QuorumMember {
   // Blocks while the log is recovered. If a step fails, Open closes everything that it has opened, and returns that
   // step's error.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> Open(QuorumMemberOptions options);
-  // Like Open, but without gRPC: the port serves no ProposalService. Members that speak only gRPC can't take part:
-  // those of release 0.2, and those whose `listener.serve_tcp` is false.
+  // Like Open, but without gRPC: `clients` serves only a ProposalClient, from release 1.1 on. Members that speak only
+  // gRPC can't take part: those of release 0.2, and those whose `listener.serve_tcp` is false.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> OpenTcp(QuorumMemberOptions options);
   virtual ~QuorumMember() = default;  // calls Shutdown with a deadline of zero
 

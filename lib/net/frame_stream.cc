@@ -260,6 +260,7 @@ void StreamImpl::OnWritable() {
     if (output_.bytes() > 0) return;
   }
   StopWatchingOutput();
+  if (receiver_ != nullptr) receiver_->OnDrained();
   Continue(Stop::kOutput);
 }
 

@@ -68,6 +68,8 @@ class FrameReceiver {
   // Runs on the I/O thread when a large frame begins, or the stream has to wait for the rest of any frame, and then at
   // most every 10 ms while the frame grows. `bytes` of it are new since the last call.
   virtual void OnFramePart(size_t /*bytes*/) {}
+  // Runs on the I/O thread once the output that a Send had to leave unsent is written.
+  virtual void OnDrained() {}
 };
 
 class FrameStream : public std::enable_shared_from_this<FrameStream> {

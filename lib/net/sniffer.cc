@@ -7,7 +7,6 @@
 namespace quorate::net {
 namespace {
 
-constexpr absl::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 static_assert(kHttp2Preface.size() == kSniffBytesMax);
 constexpr absl::string_view kHttp1Methods[] = {"GET ",     "POST ",    "PUT ",   "HEAD ", "DELETE ",
                                                "OPTIONS ", "CONNECT ", "PATCH ", "TRACE "};

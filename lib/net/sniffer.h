@@ -30,6 +30,8 @@ enum class WireProtocol : uint8_t {
 // This many bytes always suffice to decide.
 inline constexpr size_t kSniffBytesMax = 24;
 
+inline constexpr absl::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
 // The first bytes of quorate's own TCP protocol. One more byte (TcpPurpose) completes the preamble. Older releases
 // don't know this protocol, and close the connection as soon as they see the first byte.
 inline constexpr absl::string_view kTcpPreamble = "\x89QUORUM";

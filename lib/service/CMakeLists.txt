@@ -1,4 +1,4 @@
-# member: a quorum node with its directory and its port, and the clients without their connections.
+# member: a quorum node with its directory and its port, the proposal service and its clients, all over TCP.
 set(clients client/client_calls.cc by_key/all_partitions.cc by_key/key_codec.cc by_key/key_router.cc client/leader_poll.cc proposal_client.cc proposal_codec.cc
             proposal_link.cc client/server_watch.cc by_key/topic_client.cc member/queries.cc)
 # TestQuorum has objects of its own in the archives, so that only its users link it.
@@ -9,6 +9,8 @@ if(QUORATE_TCP)
             member/own_log_store.cc
             member/own_methods.cc member/quorum_member.cc member/run_until_signalled.cc member/safe_start.cc
             test_quorum/test_quorum.cc
+            client/client_creation.cc client/socket_links.cc client/unary_streams.cc member/member_clients.cc
+            proposal_service.cc service_core.cc service_session.cc
     SEEDED_SOURCES ${clients}
     DEPENDS quorate::tcp quorate::quorum)
 else()
@@ -17,10 +19,9 @@ else()
   set_property(GLOBAL PROPERTY QUORATE_SEEDED_SOURCES_member ${clients})
 endif()
 
-# service: proposals and reads from outside of the quorum's processes, over gRPC: the server's and the client's end.
+# service: adds gRPC to the member, the proposal service and its clients.
 if(QUORATE_GRPC)
   quorate_room(service
-    SOURCES client/client_creation.cc member/grpc_member.cc proposal_service.cc service_core.cc service_session.cc
-            test_quorum/grpc_test_quorum.cc
+    SOURCES client/grpc_links.cc member/grpc_member.cc test_quorum/grpc_test_quorum.cc
     DEPENDS quorate::grpc quorate::member)
 endif()

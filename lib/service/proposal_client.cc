@@ -36,11 +36,13 @@
 #include "service/proposal_codec.h"
 #include "service/proposal_link.h"
 #include "transport/byte_stream.h"
+#include "transport/wrong_node.h"
 
 namespace quorate {
 namespace {
 
 using service::AnswerDone;
+using service::kUnaryGrace;
 using service::ProposalLink;
 using service::ProposedDone;
 using service::ServerWatch;
@@ -51,9 +53,6 @@ constexpr absl::Duration kPauseMin = absl::Milliseconds(5);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(160);
 // A stream on which nothing has come for so long, although something is due: new calls look for another node.
 constexpr absl::Duration kStall = absl::Seconds(1);
-// A unary RPC outlasts its call's deadline by this much, so that the server's outcome can still arrive, and the sweep
-// can notice a silent server.
-constexpr absl::Duration kUnaryGrace = absl::Milliseconds(200);
 // Hints followed in a row without a pause. Two nodes that take each other for the leader shall not keep us busy.
 constexpr int kHopsMax = 3;
 
@@ -63,6 +62,7 @@ struct Target {
 
   ServerWatch watch;
   std::shared_ptr<ProposalLink> link;  // is set once, by the first attempt on a stream
+  Instant opened_at;                   // of the link
 };
 using TargetPtr = std::shared_ptr<Target>;
 
@@ -290,10 +290,12 @@ void ProposalClientImpl::BeginWrite(quorum::SessionWrite write) {
     lock.unlock();
     return service::CallBack(write.done, refusal);
   }
-  write.deadline = options_.clock->Now() + write.timeout;
+  const Instant now = options_.clock->Now();
+  write.deadline = now + write.timeout;
   session_.Add(std::move(write));
+  const bool is_gathered = sends_later_ && !session_.HasNext(now < session_.BusyUntil());
   lock.unlock();
-  if (completing_client != this) SendWrites();
+  if (completing_client != this && !is_gathered) SendWrites();
 }
 
 // A write that ends in here is left to the sweep, because this may be the thread of another write's caller.
@@ -373,7 +375,7 @@ void ProposalClientImpl::Attempt(const CallPtr& call) {
             ProposalLink::Open(streams_.get(), target_->watch.server(), service::MethodOf(options_.group, "Stream"),
                                options_.connect_timeout, !options_.forwarding, &link_counters_);
         stall_answered_ = 0;
-        stall_since_ = options_.clock->Now();
+        stall_since_ = target_->opened_at = options_.clock->Now();
       }
     }
   }
@@ -492,6 +494,7 @@ void ProposalClientImpl::OnFailure(const Try& attempt, const absl::Status& error
 // True: the next attempt goes to another node than the one that gave this error.
 bool ProposalClientImpl::Redirect(const TargetPtr& from, const absl::Status& error) {
   std::shared_ptr<ProposalLink> old;
+  bool elsewhere = false;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (from != target_) return true;
@@ -499,16 +502,18 @@ bool ProposalClientImpl::Redirect(const TargetPtr& from, const absl::Status& err
     // A node that couldn't be reached, or that is going, has nothing to say about others.
     const bool follows_hint = hint.has_value() && IsDialable(hint->endpoint);
     const Endpoint& next = follows_hint ? hint->endpoint : NextServer();
-    const bool elsewhere = !SameAddress(next, from->watch.server());
+    elsewhere = !SameAddress(next, from->watch.server());
     const bool broken = from->link != nullptr && from->link->down();
-    if (!elsewhere && !broken) return false;
+    // The name may have moved to another node since the stream was opened. A new stream looks it up again.
+    const bool doubted = from->link != nullptr && transport::MayBeWrongNode(error) &&
+                         options_.clock->Now() - from->opened_at >= transport::kRedialInterval;
+    if (!elsewhere && !broken && !doubted) return false;
     old = from->link;
     target_ = std::make_shared<Target>(next, follows_hint ? std::optional(hint->epoch) : std::nullopt);
     redirects_.fetch_add(elsewhere ? 1 : 0, std::memory_order_relaxed);
-    if (!elsewhere) return false;
   }
   if (old != nullptr) old->Retire();
-  return true;
+  return elsewhere;
 }
 
 // Skips a server that doesn't say who leads, if there is another choice. It may be the frozen leader.

@@ -95,7 +95,7 @@ std::string* ProposalLink::OpenMessage(size_t bytes) {
 
 void ProposalLink::Pump(std::unique_lock<std::mutex>* lock) {
   std::string message;
-  while (!down_ && queue_.Take(&message)) {
+  while (!down_ && !delivering_ && queue_.Take(&message)) {
     ++acting_;
     transport::ByteStream* const stream = stream_;
     lock->unlock();
@@ -122,10 +122,16 @@ void ProposalLink::OnMessage(absl::string_view message) {
     const std::lock_guard<std::mutex> lock(mutex_);
     stream = stream_;
     if (parsed.ok()) TakeAnswers();
+    delivering_ = true;
     finished = !parsed.ok() || (retiring_ && open_.empty());
   }
   answered_.fetch_add(taken_.size(), std::memory_order_relaxed);
   Deliver(&taken_);
+  {
+    std::unique_lock<std::mutex> lock(mutex_);
+    delivering_ = false;
+    Pump(&lock);
+  }
   if (finished) stream->Cancel();
   stream->Read();
 }

@@ -9,7 +9,7 @@
 // What was never written is not applied; what was may have been - unless the other side ended the stream in order
 // and said that whatever has no answer was never read.
 //
-// Thread-safe; answers come on gRPC's threads or in Cancel and GiveUpRepeatable, with no lock held.
+// Thread-safe; answers come on the stream's threads or in Cancel and GiveUpRepeatable, with no lock held.
 #ifndef QUORATE_SERVICE_PROPOSAL_LINK_H_
 #define QUORATE_SERVICE_PROPOSAL_LINK_H_
 
@@ -38,6 +38,9 @@ using ProposedDone = absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&>;
 using AnswerDone = absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>) &&>;
 
 inline constexpr char kStreamMethod[] = "/quorate.v1.Proposals/Stream";
+// A unary RPC outlasts its call's deadline by this much, so that the server's outcome can still arrive, and the caller
+// can notice a silent server.
+inline constexpr absl::Duration kUnaryGrace = absl::Milliseconds(200);
 // The same method of one of several groups behind a port (ProposalServiceOptions::group).
 std::string MethodOf(absl::string_view group, absl::string_view name);
 // A second name of the group, which only the servers of `cluster` know.
@@ -109,12 +112,13 @@ class ProposalLink final : public transport::ByteStreamHandler, public std::enab
 
   mutable std::mutex mutex_;
   std::condition_variable idle_;
-  transport::ByteStream* stream_ = nullptr;       // guarded by mutex_; null when it ended
-  int acting_ = 0;                                // guarded by mutex_; threads that use stream_ without the lock
-  bool down_ = false;                             // guarded by mutex_
-  bool retiring_ = false;                         // guarded by mutex_
-  MessageQueue queue_;                            // guarded by mutex_; marked with ids
-  uint64_t last_id_ = 0;                          // guarded by mutex_
+  transport::ByteStream* stream_ = nullptr;  // guarded by mutex_; null when it ended
+  int acting_ = 0;                           // guarded by mutex_; threads that use stream_ without the lock
+  bool down_ = false;                        // guarded by mutex_
+  bool delivering_ = false;                  // guarded by mutex_; what the answers cause leaves together afterwards
+  bool retiring_ = false;                    // guarded by mutex_
+  MessageQueue queue_;                       // guarded by mutex_; marked with ids
+  uint64_t last_id_ = 0;                     // guarded by mutex_
   absl::flat_hash_map<uint64_t, Question> open_;  // guarded by mutex_
 
   // The reader's.

@@ -2,12 +2,15 @@
 #include "quorate/proposal_service.h"
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/threads.h"
 #include "net/tls_context.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "service/client/socket_links.h"
 #include "service/member/queries.h"
 #include "service/proposal_codec.h"
 #include "service/service_core.h"
@@ -69,10 +72,9 @@ void HandleLeader(ServiceCore& core, const RpcRequest& request, RpcReply reply) 
 
 class ProposalServiceImpl final : public ProposalService {
  public:
-  explicit ProposalServiceImpl(ProposalServiceOptions options) {
-    GrpcListener* const listener = options.listener;
+  ProposalServiceImpl(ProposalServiceOptions options, TcpListener* listener, const service::ClientLinks& links) {
     const ClusterId cluster = options.node->Describe().cluster_id;
-    core_ = std::make_shared<ServiceCore>(std::move(options));
+    core_ = std::make_shared<ServiceCore>(std::move(options), links);
     Serve(listener, core_->group());
     Serve(listener, service::GroupInCluster(core_->group(), cluster));
   }
@@ -83,7 +85,7 @@ class ProposalServiceImpl final : public ProposalService {
 
  private:
   // The listener keeps these for as long as it lives; after Stop they refuse.
-  void Serve(GrpcListener* listener, const std::string& group) {
+  void Serve(TcpListener* listener, const std::string& group) {
     listener->Handle(service::MethodOf(group, "Propose"), [core = core_](RpcRequest request, RpcReply reply) {
       HandlePropose(*core, request, std::move(reply));
     });
@@ -105,15 +107,16 @@ class ProposalServiceImpl final : public ProposalService {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ProposalService>> ProposalService::Create(ProposalServiceOptions options) {
-  if (options.node == nullptr || options.listener == nullptr) {
+absl::StatusOr<std::unique_ptr<ProposalService>> service::CreateService(ProposalServiceOptions options,
+                                                                        TcpListener* listener, const GrpcLinks* grpc) {
+  if (options.node == nullptr || listener == nullptr) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      options.node == nullptr ? "a proposal service needs a node to propose to"
                                              : "a proposal service needs a listener to be reached at");
   }
   if (options.query && options.deferrable_query) return service::TwoQueryFunctions();
   if (absl::Status bad = service::CheckGroup(options.group); !bad.ok()) return bad;
-  if (transport::HandlesStream(options.listener, service::MethodOf(options.group, "Stream"))) {
+  if (transport::HandlesStream(listener, service::MethodOf(options.group, "Stream"))) {
     return MakeError(Reason::kInUse, Outcome::kNotApplied,
                      absl::StrCat("this listener serves the proposals of a group '", options.group,
                                   "' already; give each group behind a port a name of its own"));
@@ -121,11 +124,19 @@ absl::StatusOr<std::unique_ptr<ProposalService>> ProposalService::Create(Proposa
   if (options.clock == nullptr) options.clock = SystemClock();
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
   if (options.log_sink == nullptr) options.log_sink = NullLogSink();
-  if (const auto tls = transport::OutgoingTls(options.tls, options.listener, options.log_sink); tls != nullptr) {
+  if (const auto tls = transport::OutgoingTls(options.tls, listener, options.log_sink); tls != nullptr) {
     if (absl::Status bad = tls->status(); !bad.ok()) return bad;
     options.tls.emplace().context = tls;
   }
-  return std::make_unique<ProposalServiceImpl>(std::move(options));
+  const absl::StatusOr<ClientLinks> links =
+      SocketLinks(listener->tcp_server()->OutgoingThread(),
+                  {.connect_timeout = kForwarderConnectTimeout, .tls = options.tls}, grpc);
+  if (!links.ok()) return links.status();
+  try {
+    return std::make_unique<ProposalServiceImpl>(std::move(options), listener, *links);
+  } catch (const std::system_error& error) {
+    return NoThreadError(error);
+  }
 }
 
 }  // namespace quorate

@@ -16,12 +16,12 @@
 #include "service/client/call_errors.h"
 #include "service/member/queries.h"
 #include "service/service_session.h"
+#include "transport/wrong_node.h"
 
 namespace quorate::service {
 namespace {
 
 constexpr absl::Duration kTimeoutMax = absl::Seconds(60);
-constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
 // A leader that can't be reached isn't dialled for each proposal; elections take about as long.
 constexpr absl::Duration kDialPause = absl::Milliseconds(20);
 constexpr absl::Duration kExpiryTick = absl::Milliseconds(20);
@@ -52,13 +52,12 @@ absl::Status ShuttingDown(Outcome outcome) {
 
 }  // namespace
 
-ServiceCore::ServiceCore(ProposalServiceOptions options)
+ServiceCore::ServiceCore(ProposalServiceOptions options, const ClientLinks& links)
     : options_(std::move(options)),
       self_(options_.node->Describe().self.id),
       executor_(options_.executors->MakeSerial("quorate-serve")),
-      poll_(options_.clock, options_.group, kConnectTimeout,
-            NewGrpcRpcClient({.connect_timeout = kConnectTimeout, .tls = options_.tls})),
-      streams_(transport::NewGrpcByteStreamClient(executor_.get(), options_.tls)) {
+      poll_(options_.clock, options_.group, kForwarderConnectTimeout, links.make_rpc()),
+      streams_(links.make_streams(executor_.get())) {
   watch_ = options_.node->WatchLeadership([this](const Leadership& leadership) {
     const std::lock_guard<std::mutex> lock(mutex_);
     leadership_ = leadership;
@@ -249,7 +248,10 @@ void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view 
   // A frozen leader may read this copy after its next election, and so undo a later write. A session prevents that too.
   const bool names_epoch = !submission.expected_epoch.has_value() && !submission.proposal_id.has_value();
   if (names_epoch) submission.expected_epoch = leadership.epoch;
-  ProposedDone done = [self = shared_from_this(), id, names_epoch](absl::StatusOr<Proposed> result) {
+  ProposedDone done = [self = shared_from_this(), id, names_epoch, via = link.get()](absl::StatusOr<Proposed> result) {
+    // An invalid proposal is its caller's fault.
+    if (transport::MayBeWrongNode(result.status()) && ReasonOf(result.status()) != Reason::kInvalidArgument)
+      self->Doubt(via);
     if (!result.ok()) result = AsErrorOfForwarder(result.status(), names_epoch);
     self->Finish(id, std::move(result), /*forwarded=*/true);
   };
@@ -291,7 +293,7 @@ std::shared_ptr<ProposalLink> ServiceCore::LinkTo(NodeId id, const Endpoint& lea
     if (stopping_) return nullptr;
     Upstream* const last = upstreams_.empty() ? nullptr : &upstreams_.back();
     const bool is_same = last != nullptr && last->leader == id && last->endpoint == leader;
-    if (is_same && !last->link->down()) {
+    if (is_same && !last->is_doubted && !last->link->down()) {
       last->replaced_at.reset();
       return last->link;
     }
@@ -300,13 +302,19 @@ std::shared_ptr<ProposalLink> ServiceCore::LinkTo(NodeId id, const Endpoint& lea
     if (last != nullptr) old = last->link;
     std::erase_if(upstreams_, [](const Upstream& upstream) { return upstream.link->down(); });
     // Opened under the lock, so that there is one: nothing is called back from here.
-    link = ProposalLink::Open(streams_.get(), leader, MethodOf(upstream_group_, "Stream"), kConnectTimeout,
+    link = ProposalLink::Open(streams_.get(), leader, MethodOf(upstream_group_, "Stream"), kForwarderConnectTimeout,
                               /*no_forwarding=*/true, &link_counters_);
-    upstreams_.push_back({link, id, leader});
+    upstreams_.push_back({link, id, leader, now});
     next_dial_ = now + kDialPause;
   }
   if (old != nullptr) old->Retire();
   return link;
+}
+
+void ServiceCore::Doubt(const ProposalLink* link) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (upstreams_.empty() || upstreams_.back().link.get() != link) return;
+  upstreams_.back().is_doubted = options_.clock->Now() - upstreams_.back().opened_at >= transport::kRedialInterval;
 }
 
 void ServiceCore::LeaveReplacedLeaders() {

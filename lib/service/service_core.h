@@ -22,6 +22,7 @@
 
 #include "absl/status/statusor.h"
 #include "quorate/proposal_service.h"
+#include "service/client/client_links.h"
 #include "service/client/leader_poll.h"
 #include "service/gate.h"
 #include "service/proposal_link.h"
@@ -30,6 +31,8 @@
 namespace quorate::service {
 
 class ServiceSession;
+
+inline constexpr absl::Duration kForwarderConnectTimeout = absl::Seconds(2);
 
 // Records that share a fate: one proposal of a caller's, or several that came together.
 struct Submission {
@@ -50,7 +53,7 @@ struct Submission {
 class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
  public:
   // The listener's methods are the caller's to register.
-  explicit ServiceCore(ProposalServiceOptions options);
+  ServiceCore(ProposalServiceOptions options, const ClientLinks& links);
   ~ServiceCore();
 
   // Both answer exactly once, perhaps before they return. A query that hasn't begun is dropped once its `stream` has
@@ -90,7 +93,9 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
     std::shared_ptr<ProposalLink> link;
     NodeId leader = kNoNode;
     Endpoint endpoint = {};
+    Instant opened_at = {};
     std::optional<Instant> replaced_at = {};
+    bool is_doubted = false;  // it may lead to another node
   };
 
   // Puts a call into the table; the refusal if there is no room for it. Takes `call` only when OK. `leadership`: gets
@@ -117,6 +122,8 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   void ArmExpiry(Instant now);
   // The stream to that leader, opened if there is none. Null: it broke a moment ago, or the service ends.
   std::shared_ptr<ProposalLink> LinkTo(NodeId id, const Endpoint& leader);
+  // Makes the next proposal open another stream, and so look the leader's name up again.
+  void Doubt(const ProposalLink* link);
   // Lets new streams name the cluster, once the level shows that every leader knows that name.
   void LearnClusterName();
   // Ends the proposals that wait at a leader which has been replaced (M-80).

@@ -7,7 +7,7 @@
 // A client that has half-closed still gets its answers; one that broke off gets none, and nothing of it stays but the
 // node's own obligations. The stream ends exactly once, when nothing is being done with it (`acting_`).
 //
-// Thread-safe: messages come on gRPC's threads, answers on the node's apply thread and others.
+// Thread-safe: messages come on the port's threads, answers on the node's apply thread and others.
 #ifndef QUORATE_SERVICE_SERVICE_SESSION_H_
 #define QUORATE_SERVICE_SERVICE_SESSION_H_
 

@@ -9,6 +9,7 @@ if(QUORATE_TCP)
   quorate_room(tcp
     SOURCES peer_codec.cc peer_dialer.cc peer_door.cc peer_hub.cc peer_stream.cc peer_transport.cc proto_weight.cc
             public_codec.cc tcp_client.cc tcp_frames.cc tcp_listener.cc tcp_peer_stream.cc tcp_rpc_client.cc tcp_server.cc
+            tcp_byte_stream.cc tcp_negotiation.cc tcp_stream_client.cc
     DEPENDS quorate::transport quorate::io quorate::security
     PRIVATE_DEPENDS quorate::peer_proto absl::inlined_vector Threads::Threads)
 endif()
@@ -17,7 +18,7 @@ endif()
 if(QUORATE_GRPC)
   quorate_room(grpc
     SOURCES grpc_byte_stream.cc grpc_bytes.cc grpc_channel.cc grpc_listener.cc grpc_peer_stream.cc grpc_rpc_client.cc
-            grpc_relays.cc grpc_status.cc grpc_transport.cc
+            grpc_relays.cc grpc_start.cc grpc_status.cc grpc_transport.cc
     DEPENDS quorate::tcp
     PRIVATE_DEPENDS absl::inlined_vector gRPC::grpc++ Threads::Threads)
 

@@ -7,7 +7,8 @@
 // gathers it and says it in one.
 //
 // Threads: a handler's OnMessage and OnReadsEnded come one at a time, and so does OnWritten, but the two kinds may
-// come at once. OnEnd is the last, and comes alone. Nothing is called with a lock held.
+// come at once. OnWritten may come inside Write. OnEnd is the last, and overlaps nothing but a Write of the handler's
+// own. Nothing is called with a lock held.
 #ifndef QUORATE_LIB_TRANSPORT_BYTE_STREAM_H_
 #define QUORATE_LIB_TRANSPORT_BYTE_STREAM_H_
 
@@ -62,9 +63,9 @@ class ByteStreamHandler {
 // Makes what handles a new stream. The first Read is done for it. An error refuses the stream.
 using ByteStreamFactory = std::function<absl::StatusOr<std::shared_ptr<ByteStreamHandler>>(ByteStream* stream)>;
 
-// Serves streams under that method's name. `listener` hasn't been started.
-void HandleStream(GrpcListener* listener, std::string method, ByteStreamFactory factory);
-[[nodiscard]] bool HandlesStream(const GrpcListener* listener, const std::string& method);
+// Serves streams under that method's name, in each protocol of the port. `listener` hasn't been started.
+void HandleStream(TcpListener* listener, std::string method, ByteStreamFactory factory);
+[[nodiscard]] bool HandlesStream(TcpListener* listener, const std::string& method);
 
 // Opens streams, each on a connection of its own. Thread-safe. Destroying it cancels its streams, and waits until they
 // have ended: not from a handler.

@@ -17,7 +17,6 @@
 #include "quorate/status.h"
 #include "transport/grpc_bytes.h"
 #include "transport/grpc_channel.h"
-#include "transport/grpc_listener.h"
 #include "transport/grpc_status.h"
 
 namespace quorate::transport {
@@ -79,15 +78,6 @@ void ServedByteStream::OnDone() {
   delete this;
 }
 
-void HandleStream(GrpcListener* listener, std::string method, ByteStreamFactory factory) {
-  // GrpcListener::Create is the only maker of listeners, so this is what it is.
-  static_cast<GrpcListenerImpl*>(listener)->HandleStream(std::move(method), std::move(factory));
-}
-
-bool HandlesStream(const GrpcListener* listener, const std::string& method) {
-  return static_cast<const GrpcListenerImpl*>(listener)->HandlesStream(method);
-}
-
 // ---- The client's end ------------------------------------------------------------------------------
 
 namespace {
@@ -114,6 +104,12 @@ class OpenedByteStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, 
     StartRead(&incoming_);
     StartCall();
   }
+  // Instead of Start. Refuse ends the stream, on another thread than the one that opened it.
+  void Forgo() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    ended_ = true;
+  }
+  void Refuse(const absl::Status& why);
   void Cancel() override {
     bool read = false;
     {
@@ -215,7 +211,10 @@ class StreamClient final : public ByteStreamClient {
       const std::lock_guard<std::mutex> lock(mutex_);
       live_.emplace(stream.get(), stream);
     }
-    stream->Start(connect_timeout, tls_);
+    const absl::Status possible = CheckGrpcCanStart();
+    if (possible.ok()) return stream->Start(connect_timeout, tls_);
+    stream->Forgo();
+    executor_->Post([stream, possible] { stream->Refuse(possible); });
   }
 
   // On one of gRPC's threads: its channel can't be destroyed here (lib/transport/grpc_channel.h).
@@ -256,6 +255,12 @@ class StreamClient final : public ByteStreamClient {
   std::condition_variable changed_;
   std::map<OpenedByteStream*, std::shared_ptr<OpenedByteStream>> live_;  // guarded by mutex_
 };
+
+void OpenedByteStream::Refuse(const absl::Status& why) {
+  handler_->OnReadsEnded();
+  std::exchange(handler_, nullptr)->OnEnd(why);
+  owner_->OnDone(this);
+}
 
 void OpenedByteStream::OnDone(const grpc::Status& status) {
   const absl::Status end = channel_->Explain(FromGrpcStatus(status, context_, to_.Address(), method_));

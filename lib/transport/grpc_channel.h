@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "quorate/types.h"
 #include "transport/grpc_relays.h"
+#include "transport/grpc_start.h"
 
 namespace quorate::transport {
 
@@ -43,6 +44,7 @@ class GrpcChannel {
  private:
   std::unique_ptr<GrpcTunnel> tunnel_;  // null: plain
   std::shared_ptr<grpc::Channel> channel_;
+  GrpcInUse in_use_;
 };
 
 // For calls to names. gRPC begins each new connection with the first name server and the first address, however often

@@ -2,6 +2,7 @@
 
 #include <grpcpp/resource_quota.h>
 #include <grpcpp/security/server_credentials.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -70,10 +71,6 @@ void GrpcListenerImpl::Handle(std::string method, RpcHandler handler) {
   tcp_.Handle(method, handlers_[method].get());
 }
 
-void GrpcListenerImpl::HandleStream(std::string method, ByteStreamFactory factory) {
-  streams_[std::move(method)] = std::move(factory);
-}
-
 bool GrpcListenerImpl::ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) {
   loop_->ServeKafka(std::move(handler));
   // The clients' share belongs to Kafka's clients now.
@@ -114,17 +111,32 @@ absl::Status GrpcListenerImpl::Start() {
   if (started_ || stopping_) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the listener was started or stopped before");
   }
-  const SignalsBlocked blocked;  // gRPC starts threads here
-  grpc::ServerBuilder builder;
-  Configure(&builder);
-  server_ = builder.BuildAndStart();
-  if (server_ == nullptr) return absl::InternalError("gRPC refused to build the server; its own log says why");
   started_ = true;
   if (tcp_.requires_login()) loop_->RefuseHttp2();
   return loop_->Start();
 }
 
+absl::Status GrpcListenerImpl::StartServer() {
+  if (server_ != nullptr) return absl::OkStatus();
+  if (absl::Status possible = CheckGrpcCanStart(); !possible.ok()) return possible;
+  const SignalsBlocked blocked;  // gRPC starts threads here
+  grpc::ServerBuilder builder;
+  Configure(&builder);
+  server_ = builder.BuildAndStart();
+  if (server_ == nullptr) return absl::InternalError("gRPC refused to build the server; its own log says why");
+  in_use_.emplace();
+  return absl::OkStatus();
+}
+
 void GrpcListenerImpl::HandOver(net::AcceptedConnection connection) {
+  if (const absl::Status started = StartServer(); !started.ok()) {
+    ::close(connection.fd);
+    ++refused_relays_;
+    if (!options_.log_sink->Enabled(LogLevel::kWarning) || !throttle_.Allow("start", net::MonotonicNow())) return;
+    return options_.log_sink->Write(LogLevel::kWarning, "net",
+                                    absl::StrCat("event=connection_refused peer=", connection.peer,
+                                                 " reason=grpc_cannot_start error=\"", started.message(), "\""));
+  }
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;
   if (relays_ == nullptr) {
     parameters.fd = connection.fd;
@@ -149,14 +161,12 @@ absl::StatusOr<GrpcCaller> GrpcListenerImpl::CallerOf(const grpc::ServerContextB
 }
 
 void GrpcListenerImpl::Stop(absl::Duration grace) {
-  bool running = false;
   {
     std::unique_lock<std::mutex> lock(mutex_);
     if (std::exchange(stopping_, true)) {
       stop_ended_.wait(lock, [this] { return stopped_; });
       return;
     }
-    running = started_;
   }
   if (loop_ != nullptr) loop_->Stop();
   refusing_.store(true);
@@ -164,7 +174,7 @@ void GrpcListenerImpl::Stop(absl::Duration grace) {
   const Instant deadline = net::MonotonicNow() + grace;
   // It ends the peer streams of both protocols; waiting for them would only use up the grace.
   tcp_.BeginStop();
-  if (running) {
+  if (server_ != nullptr) {
     const SignalsBlocked blocked;
     server_->Shutdown(std::chrono::system_clock::now() + absl::ToChronoNanoseconds(grace));
     server_->Wait();
@@ -193,8 +203,8 @@ grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCal
     return new RefusedCall(context, MakeError(Reason::kShuttingDown, Outcome::kNotApplied,
                                               "this port takes no more peers now: it stops, or too many wait"));
   }
-  if (auto stream = streams_.find(context->method()); stream != streams_.end()) {
-    return new ServedByteStream(context, stream->second, caller->principal);
+  if (const ByteStreamFactory* const factory = tcp_.FindStream(context->method())) {
+    return new ServedByteStream(context, *factory, caller->principal);
   }
   constexpr size_t kShownBytesMax = 200;
   return new RefusedCall(

@@ -3,6 +3,9 @@
 // the transport that it asks for, streams of bytes to their handlers, the rest is UNIMPLEMENTED. Methods are
 // bytes in, bytes out: what a typed gRPC stub of the same name sends and expects, without protobuf in this room.
 //
+// The grpc::Server starts with the first connection that speaks HTTP/2. So a process whose peers and clients all speak
+// the TCP protocol has none of gRPC's threads, and none of its faults in a shortage (grpc_start.h).
+//
 // Only the gRPC adapter's own files include this.
 #ifndef QUORATE_LIB_TRANSPORT_GRPC_LISTENER_H_
 #define QUORATE_LIB_TRANSPORT_GRPC_LISTENER_H_
@@ -15,6 +18,7 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +29,7 @@
 #include "quorate/transport_adapters.h"
 #include "transport/byte_stream.h"
 #include "transport/grpc_relays.h"
+#include "transport/grpc_start.h"
 #include "transport/peer_door.h"
 #include "transport/tcp_server.h"
 
@@ -125,13 +130,10 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override;
   TcpServer* tcp_server() override { return &tcp_; }
 
-  // Before Start.
-  void HandleStream(std::string method, ByteStreamFactory factory);
-  [[nodiscard]] bool HandlesStream(const std::string& method) const { return streams_.contains(method); }
-
  private:
   grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* context) override;
   void Configure(grpc::ServerBuilder* builder);
+  absl::Status StartServer();
   void HandOver(net::AcceptedConnection connection);
   // An error if the listener stops, or if the call's connection has closed and its principal is no longer known.
   absl::StatusOr<GrpcCaller> CallerOf(const grpc::ServerContextBase& context) const;
@@ -140,14 +142,15 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   std::unique_ptr<net::AcceptLoop> loop_;
   // Immutable after Start; calls hold views into the keys.
   absl::flat_hash_map<std::string, std::unique_ptr<RpcHandler>> handlers_;
-  absl::flat_hash_map<std::string, ByteStreamFactory> streams_;
   TcpServer tcp_{options_};
   const std::shared_ptr<PeerDoor> door_ = tcp_.door();
   std::unique_ptr<GrpcRelays> relays_;  // null: gRPC reads the sockets itself
   int relay_descriptors_max_ = 0;
   std::atomic<uint64_t> refused_relays_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
-  std::unique_ptr<grpc::Server> server_;
+  std::unique_ptr<grpc::Server> server_;  // the accept thread sets it
+  std::optional<GrpcInUse> in_use_;
+  net::LogThrottle throttle_{absl::Seconds(10)};
   CallWatch watch_;
 
   std::mutex mutex_;  // guards the three below

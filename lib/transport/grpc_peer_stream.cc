@@ -56,6 +56,7 @@ class GrpcOutboundStream final : public OutboundStream,
       : OutboundStream(std::move(hub), std::move(target)), tls_(std::move(tls)) {}
 
   void Start(absl::Duration connect_timeout) override {
+    if (absl::Status possible = CheckGrpcCanStart(); !possible.ok()) return End(std::move(possible));
     channel_ = std::make_unique<GrpcChannel>(endpoint(), address(), PeerChannelLimits(connect_timeout), tls_);
     // A refused connection must fail the stream at once, instead of waiting for the peer.
     context_.set_wait_for_ready(false);

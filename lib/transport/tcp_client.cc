@@ -35,6 +35,13 @@ void TcpClient::Close(std::string why) {
   thread_->Post([self = shared_from_this(), why = std::move(why)] { self->Fail(Cause::kBroken, why); });
 }
 
+void TcpClient::Resume() {
+  thread_->Post([self = shared_from_this()] {
+    self->paused_ = false;
+    self->stream_->Resume();
+  });
+}
+
 void TcpClient::Begin(absl::Duration timeout) {
   if (!why_.ok()) return End();
   timer_ = thread_->PostAt(net::MonotonicNow() + timeout, [self = shared_from_this()] {
@@ -52,6 +59,7 @@ void TcpClient::Begin(absl::Duration timeout) {
 
 void TcpClient::OnDialled(net::Dialled dialled) {
   dial_ = nullptr;
+  reached_ = dialled.reached;
   if (!dialled.status.ok()) {
     Fail(dialled.tls_failed ? Cause::kRejected : Cause::kBroken, dialled.status);
     return End();
@@ -61,11 +69,12 @@ void TcpClient::OnDialled(net::Dialled dialled) {
     return End();
   }
   // Raft tolerates late messages, and a leader's last message, its resignation, should still arrive.
-  const bool resets = target_.purpose == TcpPurpose::kCalls;
+  const bool resets = target_.purpose != TcpPurpose::kPeer;
   stream_ = net::FrameStream::Make(thread_, std::move(dialled.connection),
                                    {.frame_bytes_max = kEarlyFrameBytesMax, .resets_if_abandoned = resets});
   stream_->Start(shared_from_this(), "");
   SendOpen(Preamble(target_.purpose));
+  user_->OnPreambleSent();
 }
 
 // ---- The login -------------------------------------------------------------------------------------
@@ -139,7 +148,7 @@ bool TcpClient::OnFrame(net::Frame frame, net::BudgetShare /*share*/) {
   } else {
     stream_->Close(UnexpectedFrame());
   }
-  return why_.ok();
+  return why_.ok() && !paused_;
 }
 
 void TcpClient::OnFramePart(size_t bytes) {
@@ -164,7 +173,7 @@ bool TcpClient::Handle(FrameType type, net::Frame body) {
 
 void TcpClient::CheckLiveness() {
   const uint64_t received = stream_->received_bytes();
-  silent_checks_ = std::exchange(received_bytes_, received) == received ? silent_checks_ + 1 : 0;
+  silent_checks_ = std::exchange(received_bytes_, received) == received && !paused_ ? silent_checks_ + 1 : 0;
   if (silent_checks_ >= kSilentChecksUntilClose) return Fail(Cause::kBroken, "no response to a keepalive ping");
   if (silent_checks_ == kSilentChecksUntilPing || ++checks_since_ping_ >= kChecksBetweenPingsMax) {
     checks_since_ping_ = 0;
@@ -196,7 +205,8 @@ void TcpClient::OnClosed(absl::Status why) {
   if (absl::IsUnauthenticated(why)) {
     Fail(Cause::kRejected, why.message());
   } else if (!heard_) {
-    Fail(Cause::kDeclined, "the server closed the connection: it may be stopping, require TLS, or speak only gRPC");
+    Fail(Cause::kDeclined,
+         "the server closed the connection: it may be full or stopping, require TLS, or speak only gRPC");
   } else {
     Fail(Cause::kBroken, why.ok() ? "the other side closed it" : why.message());
   }

@@ -44,6 +44,8 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
     // `why` has Outcome::kNotApplied.
     virtual void OnEnd(Cause cause, absl::Status why) = 0;
     virtual void OnFramePart(size_t /*bytes*/) {}  // as in net::FrameReceiver
+    virtual void OnDrained() {}                    // likewise
+    virtual void OnPreambleSent() {}
 
    protected:
     ~User() = default;
@@ -59,10 +61,16 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   void Close(std::string why);
   // Valid after OnReady, on any thread.
   [[nodiscard]] net::FrameStream& stream() const { return *stream_; }
+  // Call Pause inside OnFrame. No frame comes until Resume, which any thread may call before OnEnd.
+  void Pause() { paused_ = true; }
+  void Resume();
+  // Whether a server has accepted the connection, and hasn't sent a frame of this protocol. Only on the I/O thread.
+  [[nodiscard]] bool is_unanswered() const { return reached_ && !heard_; }
 
  private:
   bool OnFrame(net::Frame frame, net::BudgetShare share) override;
   void OnFramePart(size_t bytes) override;
+  void OnDrained() override { user_->OnDrained(); }
   void OnClosed(absl::Status why) override;
 
   void Begin(absl::Duration timeout);
@@ -89,7 +97,9 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   std::unique_ptr<security::SaslClient> login_;  // set during a login
   bool opening_ = false;                         // kOpen was sent, and kAccept hasn't arrived yet
   bool heard_ = false;                           // the server has shown that it speaks this protocol
+  bool reached_ = false;
   bool ready_ = false;
+  bool paused_ = false;
   uint64_t received_bytes_ = 0;  // the stream's byte count at the last liveness check
   int silent_checks_ = 0;
   int checks_since_ping_ = 0;

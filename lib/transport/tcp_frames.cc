@@ -114,6 +114,8 @@ WireFrame EncodePeerFrame(PeerFrame frame) {
   return slices;
 }
 
+WireFrame EncodeStreamMessage(std::string message) { return FrameOf(FrameType::kMessage, {}, std::move(message)); }
+
 WireFrame EncodeRequest(uint64_t id, absl::Duration timeout, absl::string_view method, std::string payload) {
   std::string fields;
   AppendLittleEndian(id, &fields);

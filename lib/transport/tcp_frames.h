@@ -17,6 +17,9 @@
 //
 // A hello identifies the node that sends it. A peer message is a Raft message.
 //
+// A connection for a byte stream (byte_stream.h) has only kMessage frames after the login. The client's first one names
+// the method, and the others hold one message each. The server ends the stream with a kRefusal.
+//
 // Until the first kAccept, the client may send only kOpen and kLogin. To renew its session, the client sends another
 // kOpen.
 //
@@ -42,8 +45,9 @@ namespace quorate::transport {
 
 inline constexpr uint8_t kTcpProtocolVersion = 1;
 
-// The preamble's last byte. The server uses this byte to choose a thread before reading any frame.
-enum class TcpPurpose : char { kPeer = 'P', kCalls = 'C' };
+// The preamble's last byte. The server uses this byte to choose a thread before reading any frame. It closes the
+// connection at a byte that it doesn't know, as release 1.0 does at kStream.
+enum class TcpPurpose : char { kPeer = 'P', kCalls = 'C', kStream = 'S' };
 
 enum class FrameType : uint8_t {
   kOpen = 1,
@@ -99,6 +103,7 @@ WireFrame EncodeAccept(const AcceptBody& accept);
 WireFrame EncodeRefusal(const absl::Status& why);
 // Large batches and payloads are shared, not copied.
 WireFrame EncodePeerFrame(PeerFrame frame);
+WireFrame EncodeStreamMessage(std::string message);
 WireFrame EncodeRequest(uint64_t id, absl::Duration timeout, absl::string_view method, std::string payload);
 WireFrame EncodeResponse(uint64_t id, absl::StatusOr<std::string> result);
 

@@ -115,6 +115,14 @@ TcpListener::Counters CountersOf(const net::AcceptLoop& loop) {
           c.handshake_timeouts, c.accept_failures, c.live};
 }
 
+void HandleStream(TcpListener* listener, std::string method, ByteStreamFactory factory) {
+  listener->tcp_server()->HandleStream(std::move(method), std::move(factory));
+}
+
+bool HandlesStream(TcpListener* listener, const std::string& method) {
+  return listener->tcp_server()->FindStream(method) != nullptr;
+}
+
 PeerTransportParts PartsOf(HubOptions options, TcpListener* listener) {
   PeerTransportParts parts;
   parts.options = std::move(options);

@@ -10,11 +10,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/awaited.h"
 #include "base/mutex.h"
 #include "net/monotonic.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "transport/tcp_client.h"
+#include "transport/tcp_negotiation.h"
 #include "transport/wrong_node.h"
 
 namespace quorate::transport {
@@ -22,7 +23,6 @@ namespace {
 
 constexpr size_t kClientCallsMax = 65536;
 constexpr size_t kClientBytesMax = 16 * limits::kRpcMessageBytesMax;
-constexpr absl::Duration kFallbackPeriod = absl::Minutes(1);
 // Timeouts must stay below about 49 days, because a request frame stores the milliseconds in 32 bits.
 constexpr absl::Duration kWireTimeoutMax = absl::Hours(24 * 48);
 
@@ -33,7 +33,7 @@ absl::Status ClientGone(Outcome outcome) {
 class TcpRpcClient final : public RpcClient {
  public:
   TcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security, std::unique_ptr<RpcClient> fallback,
-               std::unique_ptr<net::IoThread> thread)
+               std::shared_ptr<net::IoThread> thread)
       : connect_timeout_(options.connect_timeout),
         timeout_max_(std::clamp(options.call_timeout_max, absl::Milliseconds(1), kWireTimeoutMax)),
         channels_max_(options.channels_max),
@@ -79,7 +79,7 @@ class TcpRpcClient final : public RpcClient {
   bool stopping_ = false;
   std::map<std::string, Channel*> by_address_;                   // the channels that take new calls
   std::map<const Channel*, std::unique_ptr<Channel>> channels_;  // all channels, until their connections end
-  std::map<std::string, Instant> declined_until_;                // by address: use the fallback until this time
+  DecliningServers declining_;
 
   Mutex mutex_;
   CondVar changed_;
@@ -87,7 +87,7 @@ class TcpRpcClient final : public RpcClient {
   size_t bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;  // no channel is left, and the fallback gets no further call
 
-  const std::unique_ptr<net::IoThread> thread_;  // declared last, so the thread is joined first
+  const std::shared_ptr<net::IoThread> thread_;  // declared last, so the thread is joined first
 };
 
 // A channel sends no calls until the server has accepted the connection with a kAccept frame. If the connection fails
@@ -96,17 +96,18 @@ class TcpRpcClient::Channel final : private TcpClient::User {
  public:
   Channel(TcpRpcClient* owner, const Endpoint& to)
       : owner_(*owner),
+        to_(to),
         address_(to.Address()),
-        client_(std::make_shared<TcpClient>(owner_.thread_.get(),
-                                            TcpClient::Target{to, "", TcpPurpose::kCalls, owner_.security_},
-                                            static_cast<TcpClient::User*>(this))) {
-    client_->Start(owner_.connect_timeout_);
+        connection_(std::make_shared<TcpNegotiation>(
+            owner_.thread_.get(), TcpClient::Target{to, "", TcpPurpose::kCalls, owner_.security_},
+            owner_.fallback_ != nullptr, static_cast<TcpClient::User*>(this))) {
+    connection_->Start(owner_.connect_timeout_);
   }
 
   void Add(Request request) {
     // Refuse the call if the connection has too many unsent bytes. The limit in Admit isn't enough. Admit stops
     // counting a call when the call times out, but the call's request may still be in the connection's send queue.
-    if (ready_ && client_->stream().unsent_bytes() > kClientBytesMax) {
+    if (ready_ && connection_->client().stream().unsent_bytes() > kClientBytesMax) {
       return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                                          absl::StrCat(address_, " isn't reading requests")));
     }
@@ -118,7 +119,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
   void Close() {
     Retire();
-    client_->Close("the caller closed it");
+    connection_->Close("the caller closed it");
   }
   [[nodiscard]] bool is_idle() const { return calls_.empty(); }
   [[nodiscard]] Instant last_used() const { return last_used_; }
@@ -129,7 +130,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
   void Send(uint64_t id, Request* request) {
     const absl::Duration left = request->deadline - net::MonotonicNow();
-    client_->stream().Send(EncodeRequest(id, left, request->method, std::move(request->payload)));
+    connection_->client().stream().Send(EncodeRequest(id, left, request->method, std::move(request->payload)));
   }
   std::optional<Request> Take(uint64_t id) {
     auto node = calls_.extract(id);
@@ -171,11 +172,9 @@ class TcpRpcClient::Channel final : private TcpClient::User {
 
   void OnEnd(TcpClient::Cause cause, absl::Status why) override {
     Retire();
-    const bool falls_back = cause == TcpClient::Cause::kDeclined && !owner_.stopping_ && owner_.fallback_ != nullptr;
+    const bool falls_back = cause == TcpClient::Cause::kDeclined && !owner_.stopping_;
     if (falls_back) {
-      const Instant now = net::MonotonicNow();
-      std::erase_if(owner_.declined_until_, [now](const auto& entry) { return entry.second <= now; });
-      owner_.declined_until_[address_] = now + kFallbackPeriod;
+      owner_.declining_.Add(to_);
     } else if (owner_.stopping_) {
       why = ClientGone(ready_ ? Outcome::kUnknown : Outcome::kNotApplied);
     } else if (cause == TcpClient::Cause::kRefused) {
@@ -192,8 +191,9 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
 
   TcpRpcClient& owner_;
+  const Endpoint to_;
   const std::string address_;
-  const std::shared_ptr<TcpClient> client_;
+  const std::shared_ptr<TcpNegotiation> connection_;
   const Instant opened_ = net::MonotonicNow();
   bool ready_ = false;
   bool retired_ = false;
@@ -210,6 +210,11 @@ TcpRpcClient::~TcpRpcClient() {
   fallback_ = nullptr;  // the fallback's destructor ends its remaining calls
   lock.Lock();
   while (calls_ > 0) changed_.Wait(mutex_);
+  lock.Unlock();
+  // The thread may be shared, and then outlives the tasks that still point to this object.
+  Awaited<bool> passed;
+  thread_->Post([done = passed.Callback()]() mutable { std::move(done)(true); });
+  passed.Take();
 }
 
 void TcpRpcClient::Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
@@ -252,11 +257,8 @@ void TcpRpcClient::Finish(Request request, absl::StatusOr<std::string> result) {
 
 void TcpRpcClient::Dispatch(Request request) {
   if (stopping_) return Finish(std::move(request), ClientGone(Outcome::kNotApplied));
+  if (declining_.Contains(request.to)) return CallFallback(std::move(request));
   const std::string address = request.to.Address();
-  if (const auto declined = declined_until_.find(address); declined != declined_until_.end()) {
-    if (net::MonotonicNow() < declined->second) return CallFallback(std::move(request));
-    declined_until_.erase(declined);
-  }
   auto found = by_address_.find(address);
   if (found == by_address_.end()) {
     if (by_address_.size() >= channels_max_) CloseIdlestChannel();
@@ -274,11 +276,8 @@ void TcpRpcClient::CallFallback(Request request) {
   const absl::Duration left = std::max(request.deadline - net::MonotonicNow(), absl::Milliseconds(1));
   fallback_->Call(to, method, std::move(payload), left,
                   [this, request = std::move(request)](absl::StatusOr<std::string> result) mutable {
-                    // If the fallback can't reach the server, the server may be restarting for an upgrade. The new
-                    // release may speak the TCP protocol, so let the next call try TCP again.
-                    if (ReasonOf(result.status()) == Reason::kUnreachable) {
-                      thread_->Post([this, address = request.to.Address()] { declined_until_.erase(address); });
-                    }
+                    if (ReasonOf(result.status()) == Reason::kUnreachable)
+                      thread_->Post([this, to = request.to] { declining_.Remove(to); });
                     Finish(std::move(request), std::move(result));
                   });
 }
@@ -310,8 +309,13 @@ absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOpt
                                                            std::unique_ptr<RpcClient> fallback) {
   absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start("quorate-rpc");
   if (!thread.ok()) return thread.status();
+  return NewTcpRpcClientOn(*std::move(thread), options, std::move(security), std::move(fallback));
+}
+
+std::unique_ptr<RpcClient> NewTcpRpcClientOn(std::shared_ptr<net::IoThread> thread, const TcpRpcClientOptions& options,
+                                             DialSecurity security, std::unique_ptr<RpcClient> fallback) {
   if (security.login != nullptr) fallback = nullptr;  // gRPC can't perform a SASL login
-  return std::make_unique<TcpRpcClient>(options, std::move(security), std::move(fallback), *std::move(thread));
+  return std::make_unique<TcpRpcClient>(options, std::move(security), std::move(fallback), std::move(thread));
 }
 
 }  // namespace quorate::transport

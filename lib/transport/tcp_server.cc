@@ -19,6 +19,7 @@
 #include "quorate/status.h"
 #include "security/oauth_bearer.h"
 #include "security/principal.h"
+#include "transport/tcp_byte_stream.h"
 #include "transport/tcp_frames.h"
 #include "transport/tcp_peer_stream.h"
 
@@ -32,6 +33,16 @@ constexpr size_t kLoggedUserBytesMax = 64;
 constexpr uint64_t kLoginBacklogBytesMax = 2 * limits::kPeerSendQueueBytesMax;
 
 absl::Status LoginFailed(absl::string_view why) { return MakeKafkaError(kafka_errors::kSaslAuthenticationFailed, why); }
+
+absl::Status PortIsStopping() {
+  return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping");
+}
+
+absl::Status NotServed(absl::string_view method) {
+  constexpr size_t kShownBytesMax = 200;
+  return absl::UnimplementedError(
+      absl::StrCat("this port doesn't serve ", absl::CHexEscape(method.substr(0, kShownBytesMax))));
+}
 
 }  // namespace
 
@@ -48,16 +59,21 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
   void Tick(Instant now);
   [[nodiscard]] net::FrameStream& stream() const { return *caller_.stream; }
   [[nodiscard]] bool carries_calls() const { return purpose_ == TcpPurpose::kCalls && accepted_.load(); }
+  [[nodiscard]] bool carries_bytes() const { return has_bytes_.load(); }
 
  private:
   bool OnFrame(net::Frame frame, net::BudgetShare share) override;
   void OnFramePart(size_t bytes) override {
     if (peer_ != nullptr) peer_->OnMessagePart(bytes);
   }
+  void OnDrained() override {
+    if (bytes_ != nullptr) bytes_->OnDrained();
+  }
   void OnClosed(absl::Status why) override;
 
   // An error ends the connection.
   absl::Status Handle(FrameType type, net::Frame body, net::BudgetShare share);
+  absl::Status OpenByteStream(absl::string_view method);
   absl::Status OnOpen(absl::string_view body);
   absl::Status OnLoginToken(absl::string_view token);
   void AwaitLogin(std::string token, std::function<bool()> waits);
@@ -72,6 +88,8 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
   TcpServedCalls::Caller caller_;  // constant, except that the I/O thread sets `principal` at login
   std::atomic<int64_t> deadline_;  // the time by which the next login must succeed
   std::atomic<bool> accepted_{false};
+  std::shared_ptr<TcpByteStream> bytes_;  // is set once; other threads than the I/O thread check has_bytes_ first
+  std::atomic<bool> has_bytes_{false};
 
   // Only the I/O thread uses these.
   std::unique_ptr<security::SaslServer> exchange_;  // set during a login
@@ -90,14 +108,22 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
 bool TcpServer::Session::OnFrame(net::Frame frame, net::BudgetShare share) {
   lane_.in_handler.store(true, std::memory_order_relaxed);
   const std::optional<FrameType> type = TakeFrameType(&frame.bytes);
-  const absl::Status status = type.has_value() ? Handle(*type, std::move(frame), std::move(share)) : UnexpectedFrame();
+  absl::Status status;
+  bool reads_on = true;
+  if (type == FrameType::kMessage && bytes_ != nullptr) {
+    reads_on = bytes_->OnMessage(frame.bytes);
+  } else {
+    status = type.has_value() ? Handle(*type, std::move(frame), std::move(share)) : UnexpectedFrame();
+  }
   lane_.in_handler.store(false, std::memory_order_relaxed);
   if (!status.ok()) Refuse(status);
-  return status.ok();
+  return status.ok() && reads_on;
 }
 
 absl::Status TcpServer::Session::Handle(FrameType type, net::Frame body, net::BudgetShare share) {
   if (type == FrameType::kMessage && peer_ != nullptr) return peer_->OnMessage(std::move(body));
+  if (type == FrameType::kMessage && purpose_ == TcpPurpose::kStream && accepted_.load())
+    return OpenByteStream(body.bytes);
   if (type == FrameType::kRequest && carries_calls()) {
     const std::optional<RequestBody> request = DecodeRequest(body.bytes);
     if (!request.has_value()) return UnexpectedFrame();
@@ -116,6 +142,20 @@ absl::Status TcpServer::Session::Handle(FrameType type, net::Frame body, net::Bu
   if (type == FrameType::kLogin && exchange_ != nullptr && login_wait_ == Executor::kNoTimer)
     return OnLoginToken(body.bytes);
   return UnexpectedFrame();
+}
+
+absl::Status TcpServer::Session::OpenByteStream(absl::string_view method) {
+  if (server_.calls_->is_refusing()) return PortIsStopping();
+  const ByteStreamFactory* const factory = server_.FindStream(method);
+  if (factory == nullptr) return NotServed(method);
+  const auto bytes = std::make_shared<TcpByteStream>(TcpByteStream::Connection{
+      lane_.thread.get(), caller_.stream, [frames = caller_.stream] { frames->Resume(); }, caller_.principal});
+  absl::StatusOr<std::shared_ptr<ByteStreamHandler>> handler = (*factory)(bytes.get());
+  if (!handler.ok()) return handler.status();
+  bytes->Start(*std::move(handler));
+  bytes_ = bytes;
+  has_bytes_ = true;
+  return absl::OkStatus();
 }
 
 // ---- The login -------------------------------------------------------------------------------------
@@ -184,8 +224,8 @@ absl::Status TcpServer::Session::Accept(absl::string_view token, absl::Duration 
     }
     peer_ = std::move(peer);
   }
-  if (purpose_ == TcpPurpose::kCalls) stream().SetFrameBytesMax(FrameBytesMax(purpose_));
-  if (purpose_ == TcpPurpose::kCalls && !accepted_.load()) stream().SetResponseBudget(server_.responses_);
+  if (purpose_ != TcpPurpose::kPeer) stream().SetFrameBytesMax(FrameBytesMax(purpose_));
+  if (purpose_ != TcpPurpose::kPeer && !accepted_.load()) stream().SetResponseBudget(server_.responses_);
   deadline_ = lifetime == absl::InfiniteDuration() ? INT64_MAX : (net::MonotonicNow() + lifetime).nanos();
   stream().Send(EncodeAccept({kTcpProtocolVersion, lifetime, token}));
   accepted_ = true;  // set last, so that Tick can't send a kPong before the kAccept
@@ -209,7 +249,8 @@ absl::Status TcpServer::Session::RefuseLogin(absl::string_view user, const absl:
 void TcpServer::Session::Tick(Instant now) {
   const bool accepted = accepted_.load();
   const bool is_held_up = lane_.in_handler.load(std::memory_order_relaxed) ||
-                          (purpose_ == TcpPurpose::kCalls && !server_.calls_->budget()->HasRoom());
+                          (purpose_ != TcpPurpose::kPeer && !server_.calls_->budget()->HasRoom()) ||
+                          (carries_bytes() && bytes_->is_paused() && stream().unsent_bytes() == 0);
   if (now.nanos() >= deadline_.load())
     return stream().Close(absl::DeadlineExceededError("the client didn't log in, or renew its login, in time"));
   if (!accepted) return;
@@ -238,6 +279,7 @@ void TcpServer::Session::Refuse(const absl::Status& why) {
 void TcpServer::Session::OnClosed(absl::Status /*why*/) {
   lane_.thread->Cancel(login_wait_);
   if (peer_ != nullptr) std::exchange(peer_, nullptr)->OnClosed();
+  if (bytes_ != nullptr) bytes_->OnClosed();
   server_.calls_->OnClosed(caller_.stream.get());
   server_.Remove(this);
 }
@@ -260,12 +302,12 @@ TcpServer::~TcpServer() {
 void TcpServer::OnConnection(net::Connection connection) {
   const auto purpose = static_cast<TcpPurpose>(connection.first_bytes[net::kTcpPreamble.size()]);
   connection.first_bytes.erase(0, net::kTcpPreamble.size() + 1);
-  if (!enabled_ || (purpose != TcpPurpose::kPeer && purpose != TcpPurpose::kCalls)) {
+  if (!enabled_ || (purpose != TcpPurpose::kPeer && purpose != TcpPurpose::kCalls && purpose != TcpPurpose::kStream)) {
     ::close(connection.fd);
     return;
   }
   const bool is_peer = purpose == TcpPurpose::kPeer;
-  Lane& lane = is_peer ? peer_lane_ : call_lane_;
+  Lane& lane = is_peer ? peer_lane_ : purpose == TcpPurpose::kCalls ? call_lane_ : stream_lane_;
   if (lane.thread == nullptr) {
     auto thread = net::IoThread::Start(is_peer ? "quorate-peer" : "quorate-rpc", executors_);
     if (!thread.ok()) {
@@ -276,7 +318,7 @@ void TcpServer::OnConnection(net::Connection connection) {
   }
   net::FrameStreamOptions options;
   options.frame_bytes_max = LoginFrameBytesMax();
-  options.waits_for_output = !is_peer;
+  options.waits_for_output = purpose == TcpPurpose::kCalls;
   options.budget = is_peer ? nullptr : calls_->budget();
   TcpServedCalls::Caller caller{.address = connection.peer, .principal = connection.principal};
   caller.stream = net::FrameStream::Make(lane.thread.get(), std::move(connection), options);
@@ -286,6 +328,19 @@ void TcpServer::OnConnection(net::Connection connection) {
     sessions_.emplace(session.get(), session);
   }
   session->stream().Start(session, "");
+}
+
+const ByteStreamFactory* TcpServer::FindStream(absl::string_view method) const {
+  const auto found = streams_.find(method);
+  return found == streams_.end() ? nullptr : &found->second;
+}
+
+absl::StatusOr<std::shared_ptr<net::IoThread>> TcpServer::OutgoingThread() {
+  const MutexLock lock(mutex_);
+  if (std::shared_ptr<net::IoThread> running = outgoing_thread_.lock()) return running;
+  absl::StatusOr<std::shared_ptr<net::IoThread>> started = net::IoThread::Start("quorate-rpc", executors_);
+  if (started.ok()) outgoing_thread_ = *started;
+  return started;
 }
 
 size_t TcpServer::LoginFrameBytesMax() const {
@@ -303,7 +358,8 @@ void TcpServer::BeginStop() {
   calls_->RefuseNewCalls();
   door_->Close();
   for (const auto& session : Sessions()) {
-    if (!session->carries_calls()) session->stream().Close(absl::CancelledError("this node is stopping"));
+    if (!session->carries_calls() && !session->carries_bytes())
+      session->stream().Close(absl::CancelledError("this node is stopping"));
   }
 }
 
@@ -311,13 +367,16 @@ void TcpServer::AwaitStop(Instant deadline) {
   const absl::Status why = absl::CancelledError("this node is stopping");
   calls_->AwaitIdle(deadline);
   if (net::MonotonicNow() < deadline) {
-    for (const auto& session : Sessions()) session->stream().CloseWhenSent(why);
+    for (const auto& session : Sessions()) {
+      if (!session->carries_bytes()) session->stream().CloseWhenSent(why);
+    }
     AwaitNoSessions(deadline);
   }
   for (const auto& session : Sessions()) session->stream().Close(why);
   AwaitNoSessions(Instant::Infinite());
   peer_lane_.thread = nullptr;
   call_lane_.thread = nullptr;
+  stream_lane_.thread = nullptr;
 }
 
 std::vector<std::shared_ptr<TcpServer::Session>> TcpServer::Sessions() {
@@ -381,13 +440,9 @@ class TcpServedCalls::Reply {
 
 void TcpServedCalls::Begin(const Caller& caller, const RequestBody& request, net::BudgetShare share) {
   const auto refuse = [&](const absl::Status& why) { caller.stream->Send(EncodeResponse(request.id, why)); };
-  if (refusing_.load()) return refuse(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping"));
+  if (refusing_.load()) return refuse(PortIsStopping());
   const auto handler = handlers_.find(request.method);
-  if (handler == handlers_.end()) {
-    constexpr size_t kShownBytesMax = 200;
-    return refuse(absl::UnimplementedError(
-        absl::StrCat("this port doesn't serve ", absl::CHexEscape(request.method.substr(0, kShownBytesMax)))));
-  }
+  if (handler == handlers_.end()) return refuse(NotServed(request.method));
   const absl::Duration timeout = std::min(request.timeout, timeout_max_);
   uint64_t serial = 0;
   {

@@ -1,12 +1,12 @@
 // File: transport/tcp_server.h
 //
 // Serves the connections of one port that speak quorate's own TCP protocol (tcp_frames.h). It handles logins and
-// liveness checks. After the login, a connection carries either a peer stream (Raft messages) or RPC calls. Peer
-// streams and RPC calls run on separate threads, so that a slow call doesn't delay a Raft commit. Each thread is
-// created when the first connection of its kind arrives.
+// liveness checks. After the login, a connection carries a peer stream (Raft messages), RPC calls, or a byte stream.
+// Each kind has its own thread, so that a slow call doesn't delay a Raft commit, and proposals don't delay the question
+// who leads. Each thread is created when the first connection of its kind arrives.
 //
-// The port's accept loop calls OnConnection and Tick. Call Handle, RequireLogin and Disable before that loop starts.
-// Stop the loop before calling BeginStop.
+// The port's accept loop calls OnConnection and Tick. Call Handle, HandleStream, RequireLogin and Disable before that
+// loop starts. Stop the loop before calling BeginStop.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_SERVER_H_
 #define QUORATE_LIB_TRANSPORT_TCP_SERVER_H_
 
@@ -31,6 +31,7 @@
 #include "quorate/transport.h"
 #include "quorate/transport_adapters.h"
 #include "security/sasl.h"
+#include "transport/byte_stream.h"
 #include "transport/peer_door.h"
 #include "transport/tcp_frames.h"
 
@@ -64,6 +65,7 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
   void OnClosed(const net::FrameStream* stream);
   void EndOverdue(Instant now);
   void RefuseNewCalls() { refusing_ = true; }
+  [[nodiscard]] bool is_refusing() const { return refusing_.load(); }
   // Returns when no call is in flight, or at the deadline.
   void AwaitIdle(Instant deadline);
 
@@ -110,6 +112,9 @@ class TcpServer {
 
   // `handler` must stay valid until AwaitStop has returned.
   void Handle(std::string method, RpcHandler* handler) { calls_->Handle(std::move(method), handler); }
+  // The port's gRPC server finds its streams here too. FindStream returns null for an unknown method.
+  void HandleStream(std::string method, ByteStreamFactory factory) { streams_[std::move(method)] = std::move(factory); }
+  [[nodiscard]] const ByteStreamFactory* FindStream(absl::string_view method) const;
   // Requires a SASL login. The port then refuses gRPC, which doesn't support SASL.
   void RequireLogin(Login login) { login_ = std::move(login); }
   // Makes the server close every new connection at once. To clients, the server then looks like an older release
@@ -121,6 +126,8 @@ class TcpServer {
   // Routes the port's inbound peer streams, both TCP and gRPC.
   [[nodiscard]] const std::shared_ptr<PeerDoor>& door() const { return door_; }
   [[nodiscard]] ExecutorFactory* executors() const { return executors_; }  // may be null
+  // The thread for the outgoing connections of the port's services. It runs while one of them holds it.
+  absl::StatusOr<std::shared_ptr<net::IoThread>> OutgoingThread();
 
   void OnConnection(net::Connection connection);
   // Call it about once a second.
@@ -128,7 +135,8 @@ class TcpServer {
   // Refuses new calls, and closes all peer streams. Unlike calls, peer streams never finish, so waiting for them would
   // be pointless.
   void BeginStop();
-  // Waits for the calls in flight until `deadline`, then closes all connections. No handler runs afterwards.
+  // Waits for the calls in flight and the byte streams until `deadline`, then closes all connections. No call's
+  // handler runs afterwards.
   void AwaitStop(Instant deadline);
 
  private:
@@ -157,9 +165,12 @@ class TcpServer {
   net::LogThrottle throttle_{absl::Seconds(10)};
   Lane peer_lane_;
   Lane call_lane_;
+  Lane stream_lane_;
+  absl::flat_hash_map<std::string, ByteStreamFactory> streams_;
 
   Mutex mutex_;
   CondVar none_left_;
+  std::weak_ptr<net::IoThread> outgoing_thread_ QUORATE_GUARDED_BY(mutex_);
   std::map<const Session*, std::shared_ptr<Session>> sessions_ QUORATE_GUARDED_BY(mutex_);
 };
 

@@ -189,13 +189,18 @@ TEST_CASE("The sole member of a test quorum keeps its port while it is down, and
   CHECK(TextAt(*quorum, 1).empty());
 }
 
-TEST_CASE("A test quorum serves remote clients if it has gRPC", "[test_quorum]") {
+TEST_CASE("A test quorum serves remote clients, with and without gRPC", "[test_quorum]") {
   const auto configure = [](int id, QuorumMemberOptions& options) {
     options.clients = RemoteClients();
     return WithLetters(id, options);
   };
-  CHECK_THAT(std::string(TestQuorum::Create(1, configure).status().message()), Contains("CreateWithGrpc"));
-  const auto quorum = TestQuorum::CreateWithGrpc(3, configure).value();
+  const auto attaches = [](int id, QuorumMemberOptions& options) {
+    options.attach = [](QuorumNode*, GrpcListener*) { return absl::OkStatus(); };
+    return WithLetters(id, options);
+  };
+  CHECK_THAT(std::string(TestQuorum::Create(1, attaches).status().message()), Contains("CreateWithGrpc"));
+  const auto quorum =
+      (GENERATE(false, true) ? TestQuorum::CreateWithGrpc(3, configure) : TestQuorum::Create(3, configure)).value();
   const auto client = ProposalClient::Create({.servers = quorum->servers()}).value();
   CHECK(client->Write("a", {.timeout = absl::Minutes(1)}).value() == "a");
   const int isolated = quorum->leader().value();

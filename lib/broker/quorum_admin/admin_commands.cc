@@ -9,6 +9,7 @@
 #include "quorate/quorum_admin.h"
 #include "quorate/transport_adapters.h"
 #include "security/principal.h"
+#include "transport/grpc_start.h"
 
 namespace quorate {
 namespace {
@@ -49,11 +50,13 @@ void ServeComparison(const MemberService::Parts& parts) {
 
 MemberService::Factory AdminCommands() {
   return [](const MemberService::Parts& parts) -> absl::StatusOr<std::unique_ptr<MemberService>> {
+    absl::StatusOr<std::unique_ptr<RpcClient>> rpc = transport::NewTcpOrGrpcRpcClient({.tls = parts.tls});
+    if (!rpc.ok()) return rpc.status();
     absl::StatusOr<std::unique_ptr<QuorumAdmin>> admin = QuorumAdmin::Create(
         {.node = parts.node,
          .listener = parts.port,
          .leader_endpoint = parts.leader_endpoint,
-         .rpc = NewGrpcRpcClient({.tls = parts.tls}),
+         .rpc = *std::move(rpc),
          .authorize = [authorize = parts.authorize](const RpcRequest& call) { return MayCommand(authorize, call); }});
     if (!admin.ok()) return admin.status();
     ServeComparison(parts);

@@ -21,6 +21,7 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/system.h"
 #include "quorate/transport_adapters.h"
+#include "transport/grpc_start.h"
 
 namespace quorate {
 namespace {
@@ -51,9 +52,7 @@ class Core {
       : node_(options.node),
         leader_endpoint_(std::move(options.leader_endpoint)),
         authorize_(std::move(options.authorize)),
-        rpc_(std::move(options.rpc)) {
-    if (rpc_ == nullptr) rpc_ = NewGrpcRpcClient();
-  }
+        rpc_(std::move(options.rpc)) {}
 
   void Serve(const Row& row, RpcRequest call, RpcReply reply) {
     if (absl::Status refusal = Authorize(call); !refusal.ok()) return std::move(reply)(refusal);
@@ -231,6 +230,11 @@ absl::StatusOr<std::unique_ptr<QuorumAdmin>> QuorumAdmin::Create(QuorumAdminOpti
   if (options.node == nullptr || options.listener == nullptr) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      "QuorumAdminOptions::node and QuorumAdminOptions::listener must both be set");
+  }
+  if (options.rpc == nullptr) {
+    absl::StatusOr<std::unique_ptr<RpcClient>> rpc = transport::NewTcpOrGrpcRpcClient({});
+    if (!rpc.ok()) return rpc.status();
+    options.rpc = *std::move(rpc);
   }
   return std::make_unique<QuorumAdminImpl>(std::move(options));
 }

@@ -1,4 +1,4 @@
-// ProposalClient::Create: checks the options, and gives the client its real connections.
+// Checks a ProposalClient's options, and gives it its real connections.
 #include <memory>
 #include <string>
 #include <system_error>
@@ -14,18 +14,19 @@
 #include "quorate/system.h"
 #include "security/sasl.h"
 #include "service/by_key/topic_client.h"
-#include "service/client/client_links.h"
+#include "service/client/socket_links.h"
 #include "service/proposal_link.h"
 #include "transport/tcp_rpc_client.h"
 
 namespace quorate {
 namespace {
 
-absl::StatusOr<std::unique_ptr<ProposalClient>> ConnectToQuorum(const ProposalClientOptions& options) {
-  service::ClientLinks links;
-  links.make_streams = [&](Executor* executor) { return transport::NewGrpcByteStreamClient(executor, options.tls); };
-  links.make_rpc = [&] { return NewGrpcRpcClient({.connect_timeout = options.connect_timeout, .tls = options.tls}); };
-  return service::NewQuorumClient(options, links);
+absl::StatusOr<std::unique_ptr<ProposalClient>> ConnectToQuorum(const ProposalClientOptions& options,
+                                                                const service::GrpcLinks* grpc) {
+  const absl::StatusOr<service::ClientLinks> links = service::SocketLinks(
+      net::IoThread::Start("quorate-rpc"), {.connect_timeout = options.connect_timeout, .tls = options.tls}, grpc);
+  if (!links.ok()) return links.status();
+  return service::NewQuorumClient(options, *links);
 }
 
 absl::StatusOr<std::unique_ptr<ProposalClient>> ConnectToTopic(const ProposalClientOptions& options,
@@ -40,7 +41,12 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> ConnectToTopic(const ProposalCli
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalClientOptions options) {
+absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::CreateTcp(ProposalClientOptions options) {
+  return service::CreateClient(std::move(options), nullptr);
+}
+
+absl::StatusOr<std::unique_ptr<ProposalClient>> service::CreateClient(ProposalClientOptions options,
+                                                                      const GrpcLinks* grpc) {
   std::string problem;
   if (options.servers.empty()) problem = "servers is empty; at least one node must be known";
   for (const Endpoint& server : options.servers) {
@@ -75,7 +81,7 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalC
   if (options.clock == nullptr) options.clock = SystemClock();
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
   try {
-    return options.topic.empty() ? ConnectToQuorum(options) : ConnectToTopic(options, *cluster);
+    return options.topic.empty() ? ConnectToQuorum(options, grpc) : ConnectToTopic(options, *cluster);
   } catch (const std::system_error& error) {
     return NoThreadError(error);
   }

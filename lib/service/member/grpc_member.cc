@@ -2,45 +2,11 @@
 // programs that call only QuorumMember::OpenTcp don't link gRPC.
 #include <utility>
 
-#include "quorate/proposal_service.h"
 #include "quorate/quorum_member.h"
+#include "service/client/socket_links.h"
 #include "service/member/member_impl.h"
 
 namespace quorate {
-namespace {
-
-struct MemberClients final : MemberService {
-  explicit MemberClients(std::unique_ptr<ProposalService> running) : service(std::move(running)) {}
-  void Drain(absl::Duration grace) override { service->Stop(grace); }
-  std::unique_ptr<ProposalService> service;
-};
-
-MemberAccess::Operation MemberOperationOf(ProposalAccess::Operation operation) {
-  if (operation == ProposalAccess::Operation::kPropose) return MemberAccess::Operation::kWrite;
-  return operation == ProposalAccess::Operation::kRead ? MemberAccess::Operation::kRead
-                                                       : MemberAccess::Operation::kJoin;
-}
-
-absl::StatusOr<std::unique_ptr<MemberService>> ServeClients(const RemoteClients& clients, GrpcListener* listener,
-                                                            const MemberService::Parts& parts) {
-  ProposalServiceOptions options{.node = parts.node,
-                                 .listener = listener,
-                                 .query = clients.query,
-                                 .leader_endpoint = clients.leader_endpoint,
-                                 .executors = parts.executors,
-                                 .log_sink = parts.log_sink,
-                                 .deferrable_query = clients.deferrable_query};
-  if (parts.authorize != nullptr) {
-    options.authorize = [authorize = parts.authorize](const ProposalAccess& access) {
-      return authorize({MemberOperationOf(access.operation), access.principal});
-    };
-  }
-  absl::StatusOr<std::unique_ptr<ProposalService>> service = ProposalService::Create(std::move(options));
-  if (!service.ok()) return service.status();
-  return std::make_unique<MemberClients>(*std::move(service));
-}
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::Open(QuorumMemberOptions options) {
   return service::OpenGrpcMember(std::move(options), nullptr);
@@ -65,11 +31,7 @@ absl::StatusOr<std::unique_ptr<QuorumMember>> service::OpenGrpcMember(QuorumMemb
     transport.prefer_tcp = use_tcp;
     return NewGrpcTransport(std::move(transport));
   };
-  if (options.clients.has_value()) {
-    network.clients = [&listener, clients = *options.clients](const MemberService::Parts& parts) {
-      return ServeClients(clients, listener, parts);
-    };
-  }
+  network.grpc = WithGrpc();
   if (options.attach != nullptr) {
     options.attach_rpc = [&listener, attach = std::move(options.attach), attach_rpc = std::move(options.attach_rpc)](
                              QuorumNode* node, RpcServer* server) {

@@ -13,10 +13,12 @@
 
 namespace quorate::service {
 
+struct GrpcLinks;
+
 struct MemberNetwork {
   std::function<absl::StatusOr<std::unique_ptr<TcpListener>>(TcpListenerOptions)> listen = {};
   std::function<std::unique_ptr<Transport>(TcpTransportOptions)> make_transport = {};
-  MemberService::Factory clients = {};
+  const GrpcLinks* grpc = nullptr;  // for the forwarder of `clients`
 };
 
 // Opens the member. `options.attach` is ignored.

@@ -21,6 +21,7 @@
 #include "service/client/call_errors.h"
 #include "service/member/certificate_watch.h"
 #include "service/member/leader_work.h"
+#include "service/member/member_clients.h"
 #include "service/member/member_impl.h"
 #include "service/member/member_security.h"
 #include "service/member/own_log_store.h"
@@ -134,9 +135,11 @@ class QuorumMemberImpl final : public QuorumMember {
     parts.node = node_.get();
     parts.port = listener_.get();
     absl::Status status;
-    for (const MemberService::Factory* make : {&options.http, &options.admin, &network.clients}) {
+    for (const MemberService::Factory* make : {&options.http, &options.admin}) {
       if (status.ok() && *make != nullptr) status = Keep((*make)(parts));
     }
+    if (status.ok() && options.clients.has_value())
+      status = Keep(service::ServeClients(*options.clients, listener_.get(), network.grpc, parts));
     if (status.ok() && parts.tls.has_value()) status = Keep(service::WatchCertificate(parts, options.quorum));
     RpcServer* port = listener_.get();
     if (options.authorize != nullptr || !options.rpc_operations.empty()) port = &methods_.emplace(options, port);
@@ -284,9 +287,9 @@ absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::OpenTcp(QuorumMember
         Reason::kInvalidArgument, Outcome::kNotApplied,
         "QuorumMemberOptions::attach needs a port that serves gRPC: call QuorumMember::Open, or set attach_rpc");
   }
-  if (options.clients.has_value() || options.admin != nullptr) {
+  if (options.admin != nullptr) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "QuorumMemberOptions::clients and admin need a port that serves gRPC: call QuorumMember::Open");
+                     "QuorumMemberOptions::admin needs a port that serves gRPC: call QuorumMember::Open");
   }
   return service::OpenMember(std::move(options), {&TcpListener::Create, &NewTcpTransport});
 }
