@@ -3,8 +3,8 @@
 // The consensus layer in one header: the same state on every member. Write a StateMachine, open a QuorumMember, and
 // call its Write and Read.
 //
-// Link quorate::member for QuorumMember::OpenTcp, quorate::service for QuorumMember::Open and ProposalClient, and
-// quorate::multiraft for QuorumHost. The state machines on SQLite and RocksDB have their own headers and targets.
+// Link quorate::member for OpenTcp and CreateTcp, quorate::service for QuorumMember::Open and ProposalClient::Create,
+// and quorate::multiraft for QuorumHost. The state machines on SQLite and RocksDB have their own headers and targets.
 #ifndef QUORATE_CONSENSUS_H_
 #define QUORATE_CONSENSUS_H_
 

@@ -55,6 +55,9 @@ constexpr absl::Duration kPauseMax = absl::Milliseconds(160);
 constexpr absl::Duration kStall = absl::Seconds(1);
 // Hints followed in a row without a pause. Two nodes that take each other for the leader shall not keep us busy.
 constexpr int kHopsMax = 3;
+// Callers whose writes have ended together tend to come back together. The first waits at most so long for the others,
+// so that they share one proposal again. A lone caller never waits.
+constexpr absl::Duration kReturnWait = absl::Microseconds(100);
 
 // A server, for as long as the client stays with it or calls wait at it. Guarded by the client's mutex.
 struct Target {
@@ -156,6 +159,7 @@ class ProposalClientImpl final : public ProposalClient {
   void Begin(CallPtr call);
   absl::Status Admit(size_t records, size_t bytes, absl::Duration timeout);  // with mutex_ held
   void BeginWrite(quorum::SessionWrite write);
+  Instant GatherUntil(Instant now);  // with mutex_ held
   void SendWrites();
   CallPtr CallOf(const quorum::SessionProposal& proposal);
   void CompleteWrites();
@@ -205,8 +209,10 @@ class ProposalClientImpl final : public ProposalClient {
   Instant stall_since_;          // guarded by mutex_
 
   quorum::WriteSession session_{quorum::WriteSession::Caller::kRemote};  // guarded by mutex_
-  bool sends_later_ = false;                                             // guarded by mutex_
-  absl::Status session_error_;  // guarded by mutex_; of the last attempt in the session
+  Instant sends_at_ = Instant::Infinite();  // guarded by mutex_; of the earliest timer for SendWrites
+  size_t returning_ = 0;  // guarded by mutex_; callers whose writes have ended, and who haven't written again
+  std::optional<Instant> first_return_;  // guarded by mutex_
+  absl::Status session_error_;           // guarded by mutex_; of the last attempt in the session
 };
 
 // ---- Calls -----------------------------------------------------------------------------------------
@@ -293,9 +299,21 @@ void ProposalClientImpl::BeginWrite(quorum::SessionWrite write) {
   const Instant now = options_.clock->Now();
   write.deadline = now + write.timeout;
   session_.Add(std::move(write));
-  const bool is_gathered = sends_later_ && !session_.HasNext(now < session_.BusyUntil());
+  if (returning_ > 0) --returning_;
+  if (!first_return_.has_value()) first_return_ = now;
+  const Instant until = GatherUntil(now);
+  const bool is_gathered = sends_at_ <= until && !session_.HasNext(now < until);
   lock.unlock();
   if (completing_client != this && !is_gathered) SendWrites();
+}
+
+Instant ProposalClientImpl::GatherUntil(Instant now) {
+  if (!first_return_.has_value()) return session_.BusyUntil();
+  if (returning_ > 0 && now < *first_return_ + kReturnWait)
+    return std::max(session_.BusyUntil(), *first_return_ + kReturnWait);
+  returning_ = 0;
+  first_return_.reset();
+  return session_.BusyUntil();
 }
 
 // A write that ends in here is left to the sweep, because this may be the thread of another write's caller.
@@ -305,15 +323,16 @@ void ProposalClientImpl::SendWrites() {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (closed_) return;
     const Instant now = options_.clock->Now();
-    const Instant busy_until = session_.BusyUntil();
+    const Instant busy_until = GatherUntil(now);
     while (const std::optional<quorum::SessionProposal> proposal = session_.Next(now, now < busy_until)) {
       const CallPtr& call = calls.emplace_back(CallOf(*proposal));
       call->place = open_.insert(open_.end(), call);
     }
-    if (session_.IsGathering() && !std::exchange(sends_later_, true)) {
-      executor_->PostAt(busy_until, [this] {
+    if (session_.IsGathering() && busy_until < sends_at_) {
+      sends_at_ = busy_until;
+      executor_->PostAt(busy_until, [this, busy_until] {
         std::unique_lock<std::mutex> timer_lock(mutex_);
-        sends_later_ = false;
+        if (sends_at_ == busy_until) sends_at_ = Instant::Infinite();
         timer_lock.unlock();
         SendWrites();
       });
@@ -345,6 +364,7 @@ void ProposalClientImpl::CompleteWrites() {
     if (is_closed) session_.FailUncarried(ClientWasClosed(Outcome::kNotApplied));
     ended = session_.TakeEnded();
     admitted_ -= ended.size();
+    returning_ += ended.size();
     for (const quorum::EndedWrite& one : ended) open_bytes_ -= one.write.bytes;
   }
   const ProposalClient* const outer = std::exchange(completing_client, this);

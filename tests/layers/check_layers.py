@@ -1,14 +1,16 @@
 """Checks that quorate::cluster has nothing of the broker layer: no library, no header and no symbol.
+Checks likewise that a client and a member that serves it have nothing of gRPC, and runs them.
 
-    check_layers.py NM LIBRARIES CLUSTER_PROGRAM NODE_PROGRAM
+    check_layers.py NM LIBRARIES CLUSTER_PROGRAM NODE_PROGRAM MEMBER_PROGRAM
 
-CMakeLists.txt writes LIBRARIES. The programs link quorate::cluster and quorate::node, and use no TestCluster. Each
-forbidden pattern must match in the layer above, so that a renaming can't make a check idle.
+CMakeLists.txt writes LIBRARIES. The programs link quorate::cluster, quorate::node and quorate::member, and use no
+TestCluster. Each forbidden pattern must match in the layer above, so that a renaming can't make a check idle.
 """
 
 import re
 import subprocess
 import sys
+import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache
 from pathlib import Path
@@ -64,7 +66,8 @@ def only_above(patterns: list[str], what: str, below: Iterable[str], above: Iter
             yield f"{pattern} matches nothing above {what}; update the pattern"
 
 
-def problems(nm: str, libraries: dict[str, Library], cluster_program: str, node_program: str) -> Iterator[str]:
+def problems(nm: str, libraries: dict[str, Library], cluster_program: str, node_program: str,
+             member_program: str) -> Iterator[str]:
     def links(layer: str) -> set[str]:
         return closure([f"quorate::{layer}"], lambda name: libraries[name].links if name in libraries else [])
 
@@ -82,6 +85,8 @@ def problems(nm: str, libraries: dict[str, Library], cluster_program: str, node_
         yield from only_above(CLUSTER_LIBRARIES, f"quorate::{layer}", links(layer), links("cluster"))
     yield from only_above(BROKER_LIBRARIES, "quorate::cluster", links("cluster"), links("node"))
     yield from only_above(BROKER_HEADERS, "quorate::cluster", headers("cluster"), headers("node"))
+    yield from only_above(["gRPC::"], "quorate::member", links("member"), links("service"))
+    yield from only_above(["^transport/grpc_"], "quorate::member", headers("member"), headers("service"))
 
     # A program links only the objects that it uses. Another program, or a shared library, may use any of them.
     archives = [part.file for part in parts("cluster")]
@@ -90,12 +95,16 @@ def problems(nm: str, libraries: dict[str, Library], cluster_program: str, node_
     of_node = symbols(node_program)
     yield from only_above(BROKER_SYMBOLS, "quorate::cluster", needed, of_node)
     yield from only_above(BROKER_SYMBOLS, cluster_program, symbols(cluster_program), of_node)
+    yield from only_above(["^_ZN4grpc"], member_program, symbols(member_program), of_node)
+    with tempfile.TemporaryDirectory() as folder:
+        if subprocess.run([member_program, f"{folder}/member"], check=False).returncode != 0:
+            yield "a client without gRPC can't write to a member without gRPC"
     yield from only_above(TEST_CLUSTER_SYMBOLS, node_program, of_node, symbols(libraries["quorate::test_cluster"].file))
 
 
 def main() -> None:
-    nm, libraries, cluster_program, node_program = sys.argv[1:]
-    if found := list(problems(nm, read_libraries(Path(libraries)), cluster_program, node_program)):
+    nm, libraries, *programs = sys.argv[1:]
+    if found := list(problems(nm, read_libraries(Path(libraries)), *programs)):
         sys.exit("\n".join(found))
     print("each layer links without those above it")
 

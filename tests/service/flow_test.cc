@@ -15,6 +15,7 @@
 #include "support/catch.h"
 #include "support/wait.h"
 #include "transport/byte_stream.h"
+#include "transport/tcp_stream_client.h"
 
 namespace quorate::service_test {
 namespace {
@@ -22,9 +23,10 @@ namespace {
 // A stream by hand: reads only when it is told to, writes whatever it is given.
 class RawStream {
  public:
-  explicit RawStream(const Endpoint& to)
+  RawStream(const Endpoint& to, bool over_tcp)
       : executor_(ThreadExecutorFactory()->MakeSerial("raw")),
-        client_(transport::NewGrpcByteStreamClient(executor_.get())) {
+        client_(over_tcp ? transport::NewTcpStreamClient(net::IoThread::Start().value(), {}, nullptr)
+                         : transport::NewGrpcByteStreamClient(executor_.get())) {
     client_->Open(to, service::kStreamMethod, absl::Seconds(5), [this](transport::ByteStream* stream) {
       handler_ = std::make_shared<Handler>();
       handler_->stream = stream;
@@ -125,10 +127,11 @@ std::string Message(int count, const std::string& value) {
 }
 
 TEST_CASE("F-N13: who doesn't read his answers isn't read, and gets them all when he does") {
+  const bool over_tcp = GENERATE(false, true);
   ProposalCluster cluster;
   const int leader = cluster.Leader();
   ProposalService* const service = cluster.member(leader).service.get();
-  RawStream stream(cluster.endpoint(leader));
+  RawStream stream(cluster.endpoint(leader), over_tcp);
   // Each message is answered with 2 MiB; the first read is done for us, and no other. All together stay below the bound
   // at which a stream is cut.
   constexpr int kMessages = 14;
@@ -150,10 +153,11 @@ TEST_CASE("F-N13: who doesn't read his answers isn't read, and gets them all whe
 }
 
 TEST_CASE("F-N13: a stream whose answers grow beyond all bounds is cut, and the node lives on") {
+  const bool over_tcp = GENERATE(false, true);
   ProposalCluster cluster;
   const int leader = cluster.Leader();
   ProposalService* const service = cluster.member(leader).service.get();
-  RawStream stream(cluster.endpoint(leader));
+  RawStream stream(cluster.endpoint(leader), over_tcp);
   stream.Write(Message(48, absl::StrCat("big ", 1 << 20)));
   stream.Write(Message(48, absl::StrCat("big ", 1 << 20)));
   CHECK(testing::WaitUntil([&] { return service->counters().cut == 1; }, absl::Seconds(60)));
@@ -166,21 +170,22 @@ TEST_CASE("F-N13: a stream whose answers grow beyond all bounds is cut, and the 
 }
 
 TEST_CASE("F-X05: garbage ends its own stream, and no other") {
+  const bool over_tcp = GENERATE(false, true);
   ProposalCluster cluster;
   const int leader = cluster.Leader();
   const auto client = cluster.Client(ProposalMode::kStream, {cluster.endpoint(leader)});
   REQUIRE(ProposeAndWait(*client, "x").ok());
   for (const std::string& garbage : {std::string("\x20\x01"), std::string(1000, '\xff'), std::string("\x0a\xff\x01")}) {
-    RawStream stream(cluster.endpoint(leader));
+    RawStream stream(cluster.endpoint(leader), over_tcp);
     stream.Write(garbage);
     const absl::Status end = stream.End();
     CHECK(ReasonOf(end) == Reason::kInvalidArgument);
     CHECK(OutcomeOf(end) == Outcome::kUnknown);
   }
-  RawStream too_many(cluster.endpoint(leader));
+  RawStream too_many(cluster.endpoint(leader), over_tcp);
   too_many.Write(Message(limits::kProposalsPerMessageMax + 1, "x"));
   CHECK(ReasonOf(too_many.End()) == Reason::kTooLarge);
-  auto rpc = NewGrpcRpcClient();
+  auto rpc = over_tcp ? NewTcpRpcClient().value() : NewGrpcRpcClient();
   for (const char* const method : {"/quorate.v1.Proposals/Propose", "/quorate.v1.Proposals/Read"}) {
     Answers<std::string> answers;
     rpc->Call(cluster.endpoint(leader), method, "\xff\xff", absl::Seconds(20), answers.Next());
@@ -193,8 +198,9 @@ TEST_CASE("F-X05: garbage ends its own stream, and no other") {
 }
 
 TEST_CASE("A proposal without records is refused alone, among others in its message") {
+  const bool over_tcp = GENERATE(false, true);
   ProposalCluster cluster;
-  RawStream stream(cluster.endpoint(cluster.Leader()));
+  RawStream stream(cluster.endpoint(cluster.Leader()), over_tcp);
   v1::StreamRequest request;
   for (int i = 0; i < 3; ++i) {
     v1::StreamProposal* proposal = request.add_proposals();
@@ -210,11 +216,12 @@ TEST_CASE("A proposal without records is refused alone, among others in its mess
 }
 
 TEST_CASE("A client that goes away leaves nothing behind but what it proposed") {
+  const bool over_tcp = GENERATE(false, true);
   ProposalCluster cluster;
   const int leader = cluster.Leader();
   ProposalService* const service = cluster.member(leader).service.get();
   {
-    RawStream stream(cluster.endpoint(leader));
+    RawStream stream(cluster.endpoint(leader), over_tcp);
     stream.Write(Message(100, "gone"));
     CHECK(testing::WaitUntil([&] { return service->counters().proposals == 100; }, absl::Seconds(60)));
     stream.Cancel();

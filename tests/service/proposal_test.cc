@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorate/testing/manual_executor.h"
 #include "service/proposal_cluster.h"
 #include "support/catch.h"
 #include "support/wait.h"
@@ -91,6 +92,30 @@ TEST_CASE("A client's writes share proposals, and take their host version to the
     CHECK(absl::StrContains(refused.message(), "records of version 7"));
   }
   CHECK(!ProposalClient::Create({.servers = cluster.endpoints(), .sasl = SaslOptions{.username = "alice"}}).ok());
+}
+
+TEST_CASE("Writers that come back together share one proposal, and a lone one waits for nobody") {
+  ProposalCluster cluster;
+  testing::ManualClock clock;  // it stands still, so no wait ends by itself
+  testing::ManualExecutor executor(&clock);
+  testing::ManualExecutorFactory executors(&executor);
+  const auto client =
+      ProposalClient::Create({.servers = cluster.endpoints(), .clock = &clock, .executors = &executors}).value();
+  const auto proposals_for = [&](size_t writers) {
+    const ProposalClient::Counters before = client->counters();
+    Answers<std::string> answers;
+    for (size_t i = 0; i < writers; ++i) client->Write("x", {.timeout = absl::Minutes(1)}, answers.Next());
+    // Only a repeated attempt moves the clock.
+    const auto have_come = [&] {
+      if (client->counters().redirects != before.redirects) executor.RunFor(absl::Milliseconds(5));
+      return answers.come() == writers;
+    };
+    REQUIRE(testing::WaitUntil(have_come, absl::Minutes(1)));
+    return client->counters().sent - before.sent;
+  };
+  for (int i = 0; i < 100; ++i) proposals_for(1);  // a proposal's size grows with the pace
+  proposals_for(8);
+  CHECK(proposals_for(8) == 1);
 }
 
 TEST_CASE("The records of one proposal stand together, and have a result each") {

@@ -1,5 +1,5 @@
 // An application that uses quorate without linking gRPC. It starts a QuorumMember over TCP, registers its own RPC
-// method on the member's port, and calls that method.
+// method on the member's port, calls that method, and writes through a ProposalClient.
 #include <cstdio>
 #include <string>
 #include <utility>
@@ -22,6 +22,7 @@ absl::Status Run(const std::string& directory) {
   options.listener.bind = {"CONTROLLER", "127.0.0.1", 0};
   options.quorum.initial_voters = {{self, {{"CONTROLLER", "127.0.0.1", 9093}}}};  // nothing connects to a sole voter
   options.state_machine = &machine;
+  options.clients.emplace();
   options.attach_rpc = [](quorate::QuorumNode* /*node*/, quorate::RpcServer* server) {
     server->Handle("/Echo", [](quorate::RpcRequest call, quorate::RpcReply reply) { std::move(reply)(call.payload); });
     return absl::OkStatus();
@@ -34,7 +35,9 @@ absl::Status Run(const std::string& directory) {
     (*client)->Call({"CONTROLLER", "127.0.0.1", (*member)->port()}, "/Echo", "hi", absl::Seconds(60), std::move(done));
   });
   if (!echo.ok()) return echo.status();
-  return *echo == "hi" ? absl::OkStatus() : absl::InternalError("the echo differs");
+  if (*echo != "hi") return absl::InternalError("the echo differs");
+  const auto writer = quorate::ProposalClient::CreateTcp({.servers = {{"", "127.0.0.1", (*member)->port()}}});
+  return writer.ok() ? (*writer)->Write("record", {.timeout = absl::Seconds(60)}).status() : writer.status();
 }
 
 }  // namespace

@@ -1,0 +1,219 @@
+// Tests when clients and forwarders speak the TCP protocol, gRPC or unary calls, and when they dial again.
+#include <pthread.h>
+
+#include <array>
+#include <atomic>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "net/sniffer.h"
+#include "quorate/tls.h"
+#include "service/client/socket_links.h"
+#include "service/doorman.h"
+#include "service/proposal_cluster.h"
+#include "support/catch.h"
+#include "support/idle_node.h"
+#include "support/wait.h"
+
+namespace quorate::service_test {
+namespace {
+
+constexpr ProposeOptions kUnhurried{.timeout = absl::Minutes(1)};
+
+// A real proposal service, in front of a node that returns each record as its result while it leads.
+class EchoMember final : public testing::IdleNode {
+ public:
+  explicit EchoMember(int number, GrpcListenerOptions port = {}, bool has_grpc = true) {
+    id = NodeId(number);
+    Learn({Epoch(1), id});
+    port.bind = {"", "127.0.0.1", 0};
+    listener = GrpcListener::Create(std::move(port)).value();
+    ProposalServiceOptions options{.node = this};
+    options.authorize = [this](const ProposalAccess&) {
+      std::array<char, 16> name = {};
+      pthread_getname_np(pthread_self(), name.data(), name.size());
+      ++(name.data() == std::string("quorate-rpc") ? over_tcp : over_grpc);
+      return true;
+    };
+    service = service::CreateService(options, listener.get(), has_grpc ? service::WithGrpc() : nullptr).value();
+    REQUIRE(listener->Start().ok());
+  }
+  ~EchoMember() override {
+    service->Stop(absl::ZeroDuration());
+    listener->Stop(absl::ZeroDuration());
+  }
+
+  [[nodiscard]] Endpoint endpoint() const { return {"", "127.0.0.1", listener->port()}; }
+  void Follow(NodeId leader, const Endpoint& at) { Learn({Epoch(1), leader, at}); }
+
+  void Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override {
+    const QuorumDescription view = Describe();
+    if (view.leader == id) return std::move(done)(Proposed{Offset(1), view.epoch, std::move(proposal.records)});
+    const LeaderHint hint{view.leader, view.epoch, view.leader_endpoint};
+    std::move(done)(MakeError({.reason = Reason::kNotLeader, .outcome = Outcome::kNotApplied, .leader = hint}, "no"));
+  }
+  void ReadBarrier(absl::Duration, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) override {
+    std::move(done)(Offset(1));
+  }
+
+  std::atomic<int> over_tcp = 0;
+  std::atomic<int> over_grpc = 0;
+  std::unique_ptr<GrpcListener> listener;
+  std::unique_ptr<ProposalService> service;
+};
+
+bool IsOurPreamble(absl::string_view bytes) { return absl::StartsWith(bytes, net::kTcpPreamble); }
+
+Doorman::Judge AsRelease1(const EchoMember& member) {
+  return [port = member.listener->port()](absl::string_view first) {
+    const bool is_stream = IsOurPreamble(first) && first[net::kTcpPreamble.size()] == 'S';
+    return is_stream ? Doorman::Verdict() : Doorman::Verdict{port};
+  };
+}
+
+TlsOptions TlsForLoopback() {
+  const TlsCertificate authority = *MakeCertificateAuthority({.subject = "authority"});
+  return TlsOptionsOf(*IssueCertificate(authority, {.subject = "member", .hosts = {"127.0.0.1"}}), authority);
+}
+
+void CheckEcho(ProposalClient& client) {
+  const absl::StatusOr<Proposed> proposed = ProposeAndWait(client, "hello", kUnhurried);
+  INFO(proposed.status().ToString());
+  REQUIRE(proposed.ok());
+  CHECK(proposed->results == std::vector<std::string>{"hello"});
+  CHECK(ReadAndWait(client, "", absl::Minutes(1)).ok());
+}
+
+TEST_CASE("Clients and forwarders speak the TCP protocol") {
+  const ProposalMode mode = GENERATE(ProposalMode::kStream, ProposalMode::kUnary);
+  const std::optional<TlsOptions> tls = GENERATE(false, true) ? std::optional(TlsForLoopback()) : std::nullopt;
+  EchoMember leader(1, {.tls = tls});
+  EchoMember follower(2, {.tls = tls});
+  follower.Follow(leader.id, leader.endpoint());
+  for (const auto create : {&ProposalClient::Create, &ProposalClient::CreateTcp})
+    CheckEcho(*create({.servers = {follower.endpoint()}, .mode = mode, .forwarding = true, .tls = tls}).value());
+  CHECK(leader.over_tcp > 0);
+  CHECK(leader.over_grpc + follower.over_grpc == 0);
+}
+
+TEST_CASE("A client falls back to gRPC, within one attempt and on one stream") {
+  const ProposalMode mode = GENERATE(ProposalMode::kStream, ProposalMode::kUnary);
+  ProposalClientOptions options{.mode = mode, .connect_timeout = absl::Minutes(1)};
+  GrpcListenerOptions port;
+  Doorman::Verdict without_http2;
+  SECTION("the port serves only gRPC") { port.serve_tcp = false; }
+  SECTION("a proxy closes the connection") {}
+  SECTION("a proxy responds in HTTP/1") { without_http2.last_words = "HTTP/1.1 400 Bad Request\r\n\r\n"; }
+  SECTION("a proxy waits for the rest of HTTP/2's preface") { without_http2.holds = true; }
+  SECTION("a proxy demands ALPN") {
+    options.tls = port.tls = TlsForLoopback();
+    without_http2.last_words = std::string("\x15\x03\x03\x00\x02\x02\x78", 7);  // no_application_protocol
+  }
+  EchoMember member(1, port);
+  const Doorman proxy([&](absl::string_view first) {
+    const bool is_http2 = absl::StartsWith(first, net::kHttp2Preface) || absl::StrContains(first, "\x03\x02h2");
+    return is_http2 ? Doorman::Verdict{member.listener->port()} : without_http2;
+  });
+  options.servers = {port.serve_tcp ? proxy.endpoint() : member.endpoint()};
+  const auto client = ProposalClient::Create(options).value();
+  CheckEcho(*client);
+  CHECK(member.over_tcp == 0);
+  CHECK(client->counters().retries == 0);
+  CHECK(client->counters().connects == (mode == ProposalMode::kStream ? 1 : 0));
+}
+
+TEST_CASE("A client doesn't fall back because a server was full, stopping or starting") {
+  const ProposalMode mode = GENERATE(ProposalMode::kStream, ProposalMode::kUnary);
+  // With 1 and 3, the probe for HTTP/2 is the first connection that gets through.
+  std::atomic<int> to_close = GENERATE(1, 2, 3);
+  EchoMember member(1);
+  const Doorman port([&](absl::string_view) {
+    return to_close-- > 0 ? Doorman::Verdict() : Doorman::Verdict{member.listener->port()};
+  });
+  CheckEcho(*ProposalClient::Create({.servers = {port.endpoint()}, .mode = mode, .connect_timeout = absl::Minutes(1)})
+                 .value());
+  CHECK(member.over_grpc == 0);
+}
+
+TEST_CASE("A client doesn't fall back because a server was frozen") {
+  std::atomic<int> to_hold = 2;
+  EchoMember member(1);
+  const Doorman port([&](absl::string_view) {
+    return to_hold-- > 0 ? Doorman::Verdict{.holds = true} : Doorman::Verdict{member.listener->port()};
+  });
+  CheckEcho(*ProposalClient::Create({.servers = {port.endpoint()}}).value());
+  CHECK(member.over_grpc == 0);
+}
+
+TEST_CASE("A server that declines only the stream gets gRPC, or without gRPC unary calls") {
+  const bool has_grpc = GENERATE(false, true);
+  EchoMember leader(1);
+  const Doorman old(AsRelease1(leader));
+  EchoMember follower(2, {}, has_grpc);
+  follower.Follow(leader.id, old.endpoint());
+  const auto create = has_grpc ? &ProposalClient::Create : &ProposalClient::CreateTcp;
+  for (const Endpoint& server : {old.endpoint(), follower.endpoint()}) {
+    const auto client = create({.servers = {server}, .forwarding = true}).value();
+    CheckEcho(*client);
+    Answers<Proposed> answers;
+    for (int i = 0; i < 200; ++i) client->Propose(std::to_string(i), kUnhurried, answers.Next());
+    const auto all = answers.Wait();
+    REQUIRE(all.size() == 200);
+    for (size_t i = 0; i < all.size(); ++i) CHECK(all[i].value().results.at(0) == std::to_string(i));
+  }
+  CHECK((has_grpc ? leader.over_tcp : leader.over_grpc) == 0);
+  CHECK((leader.service->counters().streams > 0) == has_grpc);
+}
+
+TEST_CASE("A forwarder without gRPC doesn't pass a client's proposal off as its own") {
+  const TlsOptions tls = TlsForLoopback();
+  EchoMember leader(1, {.tls = tls, .serve_tcp = false});
+  EchoMember follower(2, {.tls = tls}, /*has_grpc=*/false);
+  follower.Follow(leader.id, leader.endpoint());
+  const auto client =
+      ProposalClient::Create({.servers = {follower.endpoint()}, .forwarding = true, .tls = tls}).value();
+  absl::Status refusal;
+  const auto names_the_remedy = [&] {
+    refusal = ProposeAndWait(*client, "hello", {.timeout = absl::Milliseconds(300)}).status();
+    return absl::StrContains(refusal.message(), "QuorumMember::Open");
+  };
+  CHECK(testing::WaitUntil(names_the_remedy, absl::Minutes(1)));
+  CHECK(leader.service->counters().proposals == 0);
+}
+
+TEST_CASE("A stream that leads to the wrong member is opened again") {
+  const bool is_forwarded = GENERATE(false, true);
+  EchoMember leader(1);
+  EchoMember wrong(2);
+  EchoMember follower(3);
+  const Doorman name([&](absl::string_view) {
+    return Doorman::Verdict{(wrong.service->counters().streams == 0 ? wrong : leader).listener->port()};
+  });
+  for (EchoMember* member : {&wrong, &follower}) member->Follow(leader.id, name.endpoint());
+  const Endpoint server = is_forwarded ? follower.endpoint() : name.endpoint();
+  const auto client = ProposalClient::Create({.servers = {server}, .forwarding = is_forwarded}).value();
+  CHECK(ProposeAndWait(*client, "hello", kUnhurried).ok());
+  CHECK(testing::WaitUntil([&] { return wrong.service->counters().live_streams == 0; }, absl::Minutes(1)));
+}
+
+TEST_CASE("A client that is closed while it chooses a protocol answers each call once") {
+  const int connections_before = GENERATE(1, 2, 3, 4);
+  EchoMember member(1);
+  std::atomic<int> connections = 0;
+  const Doorman old([&](absl::string_view first) {
+    return ++connections >= connections_before ? Doorman::Verdict{.holds = true} : AsRelease1(member)(first);
+  });
+  const auto client = ProposalClient::Create({.servers = {old.endpoint()}}).value();
+  Answers<Proposed> answers;
+  client->Propose("hello", kUnhurried, answers.Next());
+  REQUIRE(testing::WaitUntil([&] { return connections >= connections_before; }, absl::Minutes(1)));
+  client->Close();
+  REQUIRE(answers.come() == 1);
+  CHECK(ReasonOf(answers.Wait().at(0).status()) == Reason::kShuttingDown);
+  CHECK(answers.OnceEach());
+}
+
+}  // namespace
+}  // namespace quorate::service_test
