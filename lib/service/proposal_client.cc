@@ -171,7 +171,7 @@ class ProposalClientImpl final : public ProposalClient {
   static void EndAttempt(Call* call, const absl::Status& status);  // with mutex_ held
   void OnFailure(const Try& attempt, const absl::Status& error);
   [[nodiscard]] bool MayRepeat(const Call& call, const absl::Status& error) const;
-  bool Redirect(const TargetPtr& from, const absl::Status& error);
+  bool Redirect(const TargetPtr& from, const absl::Status& error, bool may_be_wrong_node = false);
   const Endpoint& NextServer();  // with mutex_ held
   void Finish(const CallPtr& call, absl::StatusOr<Proposed> result);
   void Finish(const CallPtr& call, absl::StatusOr<ReadAnswer> result);
@@ -502,7 +502,7 @@ void ProposalClientImpl::OnFailure(const Try& attempt, const absl::Status& error
                       [this, call] { Attempt(call); });
     return;
   }
-  const bool elsewhere = Redirect(attempt.target, error);
+  const bool elsewhere = Redirect(attempt.target, error, transport::MayBeWrongNode(error));
   absl::Duration pause;
   if (!elsewhere || ++call->hops % kHopsMax == 0) {
     pause = ExponentialBackoff(kPauseMin, kPauseMax, attempt.number);
@@ -512,7 +512,7 @@ void ProposalClientImpl::OnFailure(const Try& attempt, const absl::Status& error
 }
 
 // True: the next attempt goes to another node than the one that gave this error.
-bool ProposalClientImpl::Redirect(const TargetPtr& from, const absl::Status& error) {
+bool ProposalClientImpl::Redirect(const TargetPtr& from, const absl::Status& error, bool may_be_wrong_node) {
   std::shared_ptr<ProposalLink> old;
   bool elsewhere = false;
   {
@@ -525,7 +525,7 @@ bool ProposalClientImpl::Redirect(const TargetPtr& from, const absl::Status& err
     elsewhere = !SameAddress(next, from->watch.server());
     const bool broken = from->link != nullptr && from->link->down();
     // The name may have moved to another node since the stream was opened. A new stream looks it up again.
-    const bool doubted = from->link != nullptr && transport::MayBeWrongNode(error) &&
+    const bool doubted = from->link != nullptr && may_be_wrong_node &&
                          options_.clock->Now() - from->opened_at >= transport::kRedialInterval;
     if (!elsewhere && !broken && !doubted) return false;
     old = from->link;

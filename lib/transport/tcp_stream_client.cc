@@ -156,13 +156,14 @@ class TcpStreamClient::Stream final : public ByteStream,
     RelockableLock lock(mutex_);
     is_over_ = true;
     const bool owes_written = held_.has_value();
+    const Reason reason = ReasonOf(status);
+    const bool has_lost_server = !is_cancelled_ && (reason == Reason::kUnreachable || reason == Reason::kShuttingDown);
     lock.Unlock();
     if (owes_written) handler_->OnWritten(false);
-    {
+    if (has_lost_server) {
       // Every restart ends a stream, so an upgraded server gets the next one over TCP.
       const MutexLock owner_lock(owner_.mutex_);
-      const Reason reason = ReasonOf(status);
-      if (reason == Reason::kUnreachable || reason == Reason::kShuttingDown) owner_.declining_.Remove(to_);
+      owner_.declining_.Remove(to_);
     }
     handler_->OnEnd(status);
     handler_ = nullptr;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorate/test_quorum.h"
 #include "quorate/testing/manual_executor.h"
 #include "service/proposal_cluster.h"
 #include "support/catch.h"
@@ -95,27 +96,34 @@ TEST_CASE("A client's writes share proposals, and take their host version to the
 }
 
 TEST_CASE("Writers that come back together share one proposal, and a lone one waits for nobody") {
-  ProposalCluster cluster;
+  const auto quorum = TestQuorum::Create(1, [](int, QuorumMemberOptions& options) {
+                        auto tally = std::make_shared<Tally>();
+                        options.state_machine = tally.get();
+                        options.clients.emplace();
+                        return tally;
+                      }).value();
   testing::ManualClock clock;  // it stands still, so no wait ends by itself
   testing::ManualExecutor executor(&clock);
   testing::ManualExecutorFactory executors(&executor);
+  Answers<std::string> answers;
   const auto client =
-      ProposalClient::Create({.servers = cluster.endpoints(), .clock = &clock, .executors = &executors}).value();
-  const auto proposals_for = [&](size_t writers) {
-    const ProposalClient::Counters before = client->counters();
-    Answers<std::string> answers;
-    for (size_t i = 0; i < writers; ++i) client->Write("x", {.timeout = absl::Minutes(1)}, answers.Next());
-    // Only a repeated attempt moves the clock.
-    const auto have_come = [&] {
-      if (client->counters().redirects != before.redirects) executor.RunFor(absl::Milliseconds(5));
-      return answers.come() == writers;
-    };
-    REQUIRE(testing::WaitUntil(have_come, absl::Minutes(1)));
-    return client->counters().sent - before.sent;
+      ProposalClient::CreateTcp({.servers = quorum->servers(), .clock = &clock, .executors = &executors}).value();
+  const WriteOptions patient{.timeout = absl::Minutes(1)};
+  const auto write = [&](int writers) {
+    for (int i = 0; i < writers; ++i) client->Write("x", patient, answers.Next());
   };
-  for (int i = 0; i < 100; ++i) proposals_for(1);  // a proposal's size grows with the pace
-  proposals_for(8);
-  CHECK(proposals_for(8) == 1);
+  // A proposal's size grows with the pace.
+  for (size_t count = 1; count <= 100; ++count) {
+    write(1);
+    REQUIRE(answers.Wait().size() == count);
+  }
+  // The writes of one callback leave together, and so end together.
+  client->Write("x", patient, [&](const absl::StatusOr<std::string>&) { write(8); });
+  REQUIRE(testing::WaitUntil([&] { return answers.come() == 108; }, absl::Minutes(1)));
+  const uint64_t sent = client->counters().sent;
+  write(8);
+  REQUIRE(answers.Wait().size() == 116);
+  CHECK(client->counters().sent == sent + 1);
 }
 
 TEST_CASE("The records of one proposal stand together, and have a result each") {
