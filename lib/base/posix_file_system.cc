@@ -13,13 +13,16 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <climits>
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/descriptor_wait.h"
 #include "base/file_errors.h"
 #include "base/hard_links.h"
 #include "base/platform.h"
@@ -46,6 +49,38 @@ auto RetryOnEintr(Call call) {
   do {
     result = call();
   } while (result == -1 && errno == EINTR);
+  return result;
+}
+
+// The wait for a descriptor has an end, so that a process which never gets one can still halt and shut down.
+constexpr std::chrono::seconds kDescriptorPatience{30};
+constexpr std::chrono::milliseconds kDescriptorPoll{5};
+
+bool LacksDescriptor(int result) { return result < 0 && (errno == EMFILE || errno == ENFILE); }
+
+template <typename Call>
+int OpenBefore(std::chrono::steady_clock::time_point deadline, Call open) {
+  while (true) {
+    const int result = RetryOnEintr(open);
+    if (!LacksDescriptor(result) || std::chrono::steady_clock::now() >= deadline) return result;
+    std::this_thread::sleep_for(kDescriptorPoll);
+  }
+}
+
+// Waits for a descriptor where base/descriptor_wait.h says so.
+template <typename Call>
+int OpenPatiently(Call open) {
+  // A thread that has waited in vain doesn't wait again at once, or a task with many files would take many times as
+  // long.
+  thread_local std::chrono::steady_clock::time_point waits_again;
+  int result = RetryOnEintr(open);
+  if (LacksDescriptor(result)) {
+    const auto now = std::chrono::steady_clock::now();
+    if (!thread_blocks_signals || NoDescriptorWait::Holds() || now < waits_again) return result;
+    result = OpenBefore(now + kDescriptorPatience, open);
+  }
+  waits_again = {};
+  if (LacksDescriptor(result)) waits_again = std::chrono::steady_clock::now() + kDescriptorPatience;
   return result;
 }
 
@@ -379,14 +414,14 @@ absl::StatusOr<std::unique_ptr<File>> PosixFileSystemAdapter::Open(const std::st
       flags |= O_RDWR | O_CREAT;
       break;
   }
-  const int descriptor = RetryOnEintr([&] { return ::open(path.c_str(), flags, kFileMode); });
+  const int descriptor = OpenPatiently([&] { return ::open(path.c_str(), flags, kFileMode); });
   if (descriptor < 0) return ErrnoError("open", path, errno);
   return std::make_unique<PosixFile>(path, descriptor);
 }
 
 absl::StatusOr<std::unique_ptr<File>> PosixFileSystemAdapter::CreatePrivate(const std::string& path) {
   const int descriptor =
-      RetryOnEintr([&] { return ::open(path.c_str(), O_CLOEXEC | O_RDWR | O_CREAT | O_EXCL, S_IRUSR | S_IWUSR); });
+      OpenPatiently([&] { return ::open(path.c_str(), O_CLOEXEC | O_RDWR | O_CREAT | O_EXCL, S_IRUSR | S_IWUSR); });
   if (descriptor < 0) return ErrnoError("open", path, errno);
   return std::make_unique<PosixFile>(path, descriptor);
 }
@@ -407,7 +442,8 @@ absl::StatusOr<PathInfo> PosixFileSystemAdapter::Describe(const std::string& pat
 }
 
 absl::StatusOr<std::vector<std::string>> PosixFileSystemAdapter::List(const std::string& directory) {
-  DIR* stream = ::opendir(directory.c_str());
+  DIR* stream = nullptr;
+  OpenPatiently([&] { return (stream = ::opendir(directory.c_str())) == nullptr ? -1 : 0; });
   if (stream == nullptr) return ErrnoError("opendir", directory, errno);
   std::vector<std::string> names;
   errno = 0;
@@ -466,12 +502,13 @@ PosixFileSystemAdapter::~PosixFileSystemAdapter() {
 }
 
 int PosixFileSystemAdapter::OpenDirectory(const std::string& path, std::unique_lock<std::mutex>* lock) {
-  constexpr int kFlags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
-  int descriptor = RetryOnEintr([&] { return ::open(path.c_str(), kFlags); });
-  if (descriptor >= 0 || (errno != EMFILE && errno != ENFILE)) return descriptor;
+  const auto open = [&] { return ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); };
+  if (const int descriptor = RetryOnEintr(open); !LacksDescriptor(descriptor)) return descriptor;
+  const auto deadline = std::chrono::steady_clock::now() + kDescriptorPatience;
   *lock = std::unique_lock<std::mutex>(mutex_);
   if (reserve_ >= 0) ::close(std::exchange(reserve_, -1));
-  return RetryOnEintr([&] { return ::open(path.c_str(), kFlags); });
+  // Any other thread may take the descriptor that has just become free.
+  return OpenBefore(deadline, open);
 }
 
 void PosixFileSystemAdapter::RestoreReserve(std::unique_lock<std::mutex> lock) {

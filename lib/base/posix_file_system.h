@@ -12,7 +12,8 @@
 // users within one process exclude each other, and closing another descriptor of the file doesn't drop it.
 //
 // A directory must be opened to be synced. One descriptor is kept in reserve for that, so that a log can still
-// begin a segment in a process that has run out of descriptors (fault F-P09).
+// begin a segment in a process that has run out of descriptors (fault F-P09). If another thread takes it, the sync
+// waits for a descriptor, as other opens do (descriptor_wait.h).
 #ifndef QUORATE_BASE_POSIX_FILE_SYSTEM_H_
 #define QUORATE_BASE_POSIX_FILE_SYSTEM_H_
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/descriptor_wait.h"
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
@@ -265,6 +266,7 @@ void FileLogStore::PrepareNextSegment() {
 }
 
 absl::Status FileLogStore::Roll() {
+  const NoDescriptorWait fails_at_once;  // the present segment can take more
   std::unique_ptr<File> prepared = preparer_.Take();
   const uint64_t capacity =
       prepared != nullptr ? place_.segment_bytes : std::min(place_.segment_bytes, kQuickCapacityBytes);

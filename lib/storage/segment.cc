@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/descriptor_wait.h"
 #include "base/hard_links.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
@@ -227,6 +228,7 @@ std::unique_ptr<File> SegmentPreparer::Take() {
 }
 
 void SegmentPreparer::Prepare() {
+  const NoDescriptorWait fails_at_once;  // the next commit tries again
   absl::StatusOr<std::unique_ptr<File>> file = MakeFile();
   // Every commit starts another attempt, so only the first of several failures in a row is logged.
   const bool failed_before = std::exchange(failed_, !file.ok());

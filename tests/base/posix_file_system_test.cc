@@ -13,9 +13,13 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <future>
 
 #include "absl/strings/match.h"
+#include "base/descriptor_wait.h"
+#include "base/file_errors.h"
 #include "base/hard_links.h"
+#include "base/threads.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "support/catch.h"
@@ -251,6 +255,41 @@ TEST_CASE("a directory can be synced without a free descriptor, again and again 
   CHECK(ReasonOf(open) == Reason::kStorage);
   CHECK(absl::IsNotFound(missing));
   for (const absl::Status& status : syncs) CHECK(status == absl::OkStatus());
+}
+
+TEST_CASE("the library's threads wait for a descriptor, also if the reserve is of no use (F-P09)") {
+  ScratchDirectory scratch;
+  FileSystem& files = *PosixFileSystem();
+  std::function<absl::Status()> call;
+  SECTION("open") {
+    call = [&] { return files.Open(scratch.At("a"), OpenMode::kCreate).status(); };
+  }
+  SECTION("list") {
+    call = [&] { return files.List(scratch.path()).status(); };
+  }
+  SECTION("sync") {
+    call = [&] { return files.SyncDirectory(scratch.path()); };
+  }
+  struct rlimit old_limit;
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &old_limit) == 0);
+  const struct rlimit none = {0, old_limit.rlim_max};
+  std::promise<absl::Status> at_once, patiently;
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
+  std::thread thread = StartThread("test", [&] {
+    {
+      const NoDescriptorWait fails_at_once;
+      at_once.set_value(files.List(scratch.path()).status());
+    }
+    patiently.set_value(call());
+  });
+  const absl::Status refused = at_once.get_future().get();
+  std::future<absl::Status> result = patiently.get_future();
+  const bool waits = result.wait_for(std::chrono::milliseconds(50)) == std::future_status::timeout;
+  CHECK(::setrlimit(RLIMIT_NOFILE, &old_limit) == 0);
+  thread.join();
+  CHECK(IsOutOfDescriptors(refused));
+  CHECK(waits);
+  CHECK(result.get() == absl::OkStatus());
 }
 
 TEST_CASE("a write that the system refuses half-way is an error, not a short write (F-D08)") {

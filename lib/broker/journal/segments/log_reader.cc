@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
+#include "base/descriptor_wait.h"
 #include "base/file_errors.h"
 #include "base/little_endian.h"
 #include "broker/batches/record_batch.h"
@@ -322,6 +323,7 @@ absl::StatusOr<std::optional<SegmentScanner::Item>> LogReader::Locate(const Open
 absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> LogReader::OpenSegment(const PartitionKey& key,
                                                                          const Source& source) const {
   auto log = std::make_shared<OpenSegmentFiles>();
+  const NoDescriptorWait fails_at_once;  // the caller closes files, and tries again
   log->generation = source.generation;
   absl::StatusOr<std::unique_ptr<File>> file =
       OpenSegmentFile(files_, source.directory, source.bounds.segment, kLogSuffix, &log->path);

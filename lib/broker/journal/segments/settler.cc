@@ -24,6 +24,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/descriptor_wait.h"
 #include "base/file_errors.h"
 #include "base/hard_links.h"
 #include "base/invariant.h"
@@ -277,6 +278,7 @@ void Settler::Schedule(absl::Duration delay) {
 }
 
 void Settler::Step() {
+  const NoDescriptorWait fails_at_once;  // OnError closes files, and tries again
   // Cancel the timer, in case this step was started early.
   if (timer_ != Executor::kNoTimer) executor_->Cancel(std::exchange(timer_, Executor::kNoTimer));
   if (stopping_ || offline_) return FinishAll(absl::OkStatus());

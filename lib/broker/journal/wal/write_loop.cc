@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/descriptor_wait.h"
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/overloaded.h"
@@ -170,7 +171,8 @@ bool WriteLoop::Close(const absl::Status& closing) {
 // ---- On the write loop's thread ----
 
 void WriteLoop::Drain() {
-  const InvariantScope invariants;  // a broken invariant takes the directory offline, as a failed write does
+  const NoDescriptorWait fails_at_once;  // WaitForDisk closes files, and tries again
+  const InvariantScope invariants;       // a broken invariant takes the directory offline, as a failed write does
   const bool has_waited = std::exchange(waits_for_disk_, false);
   if (!has_waited) {
     queue_.TakeGroup(kGroupBytes, &calls_);
