@@ -1,5 +1,6 @@
 #include "net/http/listener.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -25,6 +26,8 @@ namespace quorate::http {
 namespace {
 
 constexpr absl::Duration kAcceptBackoff = absl::Milliseconds(100);
+// There are several, because probes overlap, and because another thread may take one while the listener trades it in.
+constexpr size_t kSpareDescriptors = 4;
 
 std::string Refusal(absl::string_view status) {
   return absl::StrCat("HTTP/1.1 ", status, "\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
@@ -74,6 +77,7 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(ListenerOptions option
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                      absl::StrCat("no file descriptor is left: ", std::strerror(errno)));
   }
+  listener->TakeSpares();
   listener->worker_ = executors->MakeSerial("quorate-scrape");
   absl::StatusOr<std::thread> thread = TryStartThread("quorate-http", [raw = listener.get()] { raw->Run(); });
   if (!thread.ok()) return thread.status();
@@ -89,6 +93,7 @@ Listener::~Listener() {
   }
   worker_.reset();
   for (const std::shared_ptr<Connection>& connection : connections_) ::close(connection->fd);
+  for (const int spare : spares_) ::close(spare);
   if (wakeup_.has_value()) platform::CloseWakeup(*wakeup_);
   ::close(socket_);
 }
@@ -101,7 +106,8 @@ void Listener::Run() {
   while (!stopping_) {
     const Instant now = net::MonotonicNow();
     const bool accepts = now >= accept_again_;
-    Instant next = accepts ? now + absl::Hours(1) : accept_again_;
+    Instant next =
+        accepts ? now + (spares_.size() < kSpareDescriptors ? kAcceptBackoff : absl::Hours(1)) : accept_again_;
     fds = {{wakeup_->read, POLLIN, 0}, {accepts ? socket_ : -1, POLLIN, 0}};
     for (const std::shared_ptr<Connection>& connection : connections_) {
       const State state = connection->state.load(std::memory_order_acquire);
@@ -120,25 +126,52 @@ void Listener::Run() {
       } else if (stays && polled->revents != 0) {
         stays = polled->events == POLLOUT ? Write(at->get()) : Read(*at);
       }
-      if (!stays) ::close((*at)->fd);
+      if (!stays) Close((*at)->fd);
       at = stays ? std::next(at) : connections_.erase(at);
     }
     if (fds[1].revents != 0) Accept();
+    TakeSpares();
   }
 }
 
+void Listener::TakeSpares() {
+  while (spares_.size() < kSpareDescriptors) {
+    const int spare = ::fcntl(wakeup_->read, F_DUPFD_CLOEXEC, 0);
+    if (spare < 0) return;
+    spares_.push_back(spare);
+  }
+}
+
+void Listener::Close(int fd) {
+  // One step closes the connection and keeps its number, so no other thread can take that.
+  if (spares_.size() < kSpareDescriptors && platform::ReplaceDescriptor(fd, wakeup_->read) >= 0)
+    return spares_.push_back(fd);
+  ::close(fd);
+}
+
+void Listener::CloseOldest() {
+  Close(connections_.front()->fd);
+  connections_.pop_front();
+}
+
 void Listener::Accept() {
-  const int fd = platform::Accept(socket_, nullptr, nullptr);
+  const auto accept = [this] { return platform::Accept(socket_, nullptr, nullptr); };
+  int fd = accept();
+  if (fd < 0 && (errno == EMFILE || errno == ENFILE) && !(spares_.empty() && connections_.empty())) {
+    if (spares_.empty()) CloseOldest();
+    if (!spares_.empty()) {
+      ::close(spares_.back());
+      spares_.pop_back();
+    }
+    fd = accept();
+  }
   if (fd < 0) {
     // If accept fails for lack of descriptors, poll keeps reporting the port as readable. Back off, or the loop would
     // spin.
     if (!MayRetry()) accept_again_ = net::MonotonicNow() + kAcceptBackoff;
     return;
   }
-  if (connections_.size() >= options_.connections_max) {
-    ::close(connections_.front()->fd);
-    connections_.pop_front();
-  }
+  if (connections_.size() >= options_.connections_max) CloseOldest();
   const auto connection = std::make_shared<Connection>();
   connection->fd = fd;
   if (options_.tls != nullptr) connection->handshake = net::TlsSession::Step::kWantsRead;

@@ -5,6 +5,9 @@
 // behind a metrics scrape. A worker thread handles all other requests. The listener limits the number of connections
 // and the size of a request. It also limits the time for reading a request and for writing a response.
 //
+// The listener keeps a few spare descriptors, and trades one for a connection when the process has no other. A silent
+// liveness probe would get every member restarted that has the same shortage.
+//
 // Signals are masked on the I/O thread and the worker thread. Don't destroy the listener on either thread.
 #ifndef QUORATE_NET_HTTP_LISTENER_H_
 #define QUORATE_NET_HTTP_LISTENER_H_
@@ -17,6 +20,7 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -62,6 +66,9 @@ class Listener {
   Listener(ListenerOptions options, Handler handler, int socket);
   void Run();
   void Accept();
+  void TakeSpares();
+  void Close(int fd);
+  void CloseOldest();
   // Read, Handshake and Write return false if the caller must close the connection.
   bool Read(const std::shared_ptr<Connection>& connection);
   bool Handshake(Connection* connection);
@@ -81,6 +88,7 @@ class Listener {
 
   // Only `thread_` uses the members below.
   std::list<std::shared_ptr<Connection>> connections_;  // oldest first
+  std::vector<int> spares_;
   Instant accept_again_;  // after accept() has failed, the listener accepts no connection until this time
   net::LogThrottle throttle_{absl::Seconds(10)};
 };
