@@ -25,6 +25,7 @@
 #include "quorum/guarded.h"
 #include "service/member/certificate_watch.h"
 #include "service/member/member_security.h"
+#include "service/member/port_watch.h"
 #include "service/member/run_until_signalled.h"
 #include "service/member/safe_start.h"
 
@@ -101,7 +102,7 @@ class ThreadedHost final : public QuorumHost {
   absl::Status StartServices(MemberService::Parts parts, const MemberService::Factory& http,
                              const std::string& dialled) {
     parts.host = this;
-    absl::Status status;
+    absl::Status status = Keep(std::make_unique<service::PortWatch<QuorumHost>>(*listener_, this));
     if (parts.tls.has_value()) status = Keep(service::WatchCertificate(parts, dialled));
     if (!status.ok() || http == nullptr) return status;
     return quorum::Guarded(

@@ -5,8 +5,9 @@
 // Each pending connection holds a slot, which means that it counts against one of three limits:
 // * On a port without Kafka, the connection counts against the port's own limit. ConnectionRegistry keeps that count.
 // * On a port with Kafka, the connection counts against the limit on Kafka clients.
-// * If the limit on Kafka clients is reached, the connection gets one of a few overflow slots. These slots let other
-//   nodes and quorate's tools still connect.
+// * If that limit is reached, the connection gets one of a few overflow slots. These slots let other nodes and
+// quorate's
+//   tools still connect.
 //
 // The loop refuses a connection if the port doesn't serve the client's protocol. After sending a refusal, the loop
 // drains the connection: it discards all input for a short time, or until the client disconnects.
@@ -18,7 +19,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -31,6 +31,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/recent_problems.h"
 #include "base/threads.h"
 #include "net/descriptor_budget.h"
 #include "net/monotonic.h"
@@ -57,9 +58,6 @@ constexpr absl::Duration kAcceptBackoffMin = absl::Milliseconds(10);
 constexpr absl::Duration kAcceptBackoffMax = absl::Seconds(1);
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Seconds(1);
-// A connection in an overflow slot has only this long to send its first bytes. That is enough for nodes and quorate's
-// tools, which send their first bytes at once.
-constexpr absl::Duration kOverflowTimeout = absl::Seconds(2);
 constexpr size_t kDrainBytesMax = 64u << 10;
 // When the loop refuses a protocol, it logs at most this many of the first bytes.
 constexpr size_t kShownBytesMax = 12;
@@ -108,6 +106,7 @@ absl::StatusOr<std::unique_ptr<AcceptLoop>> AcceptLoop::Create(AcceptLoopOptions
     ::close(*listen_fd);
     return status;
   }
+  if (options.log_sink == nullptr) options.log_sink = NullLogSink();
   return std::unique_ptr<AcceptLoop>(new AcceptLoop(std::move(options), *listen_fd, *wakeup, *port));
 }
 
@@ -117,10 +116,10 @@ AcceptLoop::AcceptLoop(AcceptLoopOptions options, int listen_fd, platform::Wakeu
       wakeup_(wakeup),
       port_(port),
       accept_backoff_(kAcceptBackoffMin, kAcceptBackoffMax),
-      registry_(options_.connections_max, options_.connections_per_address_max),
+      registry_(std::make_shared<ConnectionRegistry>(ConnectionRegistry::Options{
+          options_.connections_max, options_.connections_per_address_max, port, options_.log_sink})),
       overflow_max_(DescriptorBudget::OfProcess().unidentified_connections()) {
   gate_->loop = this;
-  if (options_.log_sink == nullptr) options_.log_sink = NullLogSink();
   if (options_.accept == nullptr) options_.accept = platform::Accept;
   TakeReserve();
 }
@@ -171,8 +170,8 @@ void AcceptLoop::Stop() {
 }
 
 AcceptLoop::Counters AcceptLoop::counters() const {
-  return {accepted_.load(),           handed_over_.load(),     refused_cap_.load(), refused_protocol_.load(),
-          handshake_timeouts_.load(), accept_failures_.load(), live_.load(),        failed_handshakes_.load()};
+  return {accepted_.load(),           handed_over_.load(),     registry_->refused(), refused_protocol_.load(),
+          handshake_timeouts_.load(), accept_failures_.load(), live_.load(),         failed_handshakes_.load()};
 }
 
 void AcceptLoop::Run() {
@@ -209,6 +208,7 @@ void AcceptLoop::PollOnce() {
     }
     if (keep && now >= it->deadline) {
       if (!it->draining) ++handshake_timeouts_;
+      if (!it->draining && it->slot == Slot::kOverflow) registry_->NoteRefusal(it->host);
       Close(&*it);
       keep = false;
     }
@@ -248,18 +248,21 @@ void AcceptLoop::OnAccepted(int fd, const sockaddr* address) {
   pending.fd = fd;
   pending.host = AddressOf(address);
   pending.peer = Endpoint{"", pending.host, PortOf(address)}.Address();
-  if (!TakeSlot(&pending)) return;
+  TakeSlot(&pending);
   PrepareConnection(fd);
   // Read at once, because the client's first bytes have usually arrived already. That saves a poll.
   if (Advance(&pending)) pending_.push_back(std::move(pending));
   if (overflow_ > overflow_max_) DropOldestOverflow();
 }
 
-bool AcceptLoop::TakeSlot(Pending* pending) {
+void AcceptLoop::TakeSlot(Pending* pending) {
   absl::Duration timeout = options_.handshake_timeout;
-  if (options_.kafka == nullptr) {
-    if (!Register(*pending)) return false;
-  } else if (const std::optional<absl::Duration> idle_max = options_.kafka->AdmitSilent(pending->host)) {
+  const std::optional<absl::Duration> idle_max =
+      options_.kafka == nullptr ? std::nullopt : options_.kafka->AdmitSilent(pending->host);
+  if (options_.kafka == nullptr && registry_->HasRoom(pending->host)) {
+    registry_->Add(pending->fd, pending->host);
+    live_ = registry_->size();
+  } else if (idle_max.has_value()) {
     pending->slot = Slot::kClient;
     // Wait at least 100 ms for the first bytes, even with connections.max.idle.ms=0. The connection may come from a
     // quorum member, and its bytes may still be in transit.
@@ -273,27 +276,12 @@ bool AcceptLoop::TakeSlot(Pending* pending) {
   // On a TLS port, the client must also finish its handshake within handshake_timeout.
   if (options_.tls != nullptr) timeout = std::min(timeout, options_.handshake_timeout);
   pending->deadline = MonotonicNow() + timeout;
-  return true;
-}
-
-bool AcceptLoop::Register(const Pending& pending, ConnectionCaps caps) {
-  if (!registry_.HasRoom(pending.host, caps)) {
-    ++refused_cap_;
-    ::close(pending.fd);
-    Log("too_many_connections", absl::StrCat("event=connection_refused port=", port_, " address=", pending.host,
-                                             " reason=too_many_connections total=", registry_.size(),
-                                             " from_address=", registry_.CountOf(pending.host)));
-    return false;
-  }
-  registry_.Add(pending.fd, pending.host);
-  live_ = registry_.size();
-  return true;
 }
 
 void AcceptLoop::ReleaseSlot(Pending* pending) {
   switch (pending->slot) {
     case Slot::kRegistry:
-      return registry_.Remove(pending->fd);
+      return registry_->Remove(pending->fd);
     case Slot::kClient:
       return options_.kafka->ReleaseSilent(pending->host);
     case Slot::kOverflow:
@@ -308,9 +296,7 @@ void AcceptLoop::DropOldestOverflow() {
                                    [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
   // Read once more before dropping the connection, because its first bytes may have arrived since the last poll.
   if (oldest->draining || Advance(&*oldest)) {
-    ++refused_cap_;
-    Log("too_many_connections", absl::StrCat("event=connection_refused port=", port_, " address=", oldest->host,
-                                             " reason=too_many_connections"));
+    registry_->NoteRefusal(oldest->host);
     Close(&*oldest);
   }
   pending_.erase(oldest);
@@ -406,10 +392,12 @@ bool AcceptLoop::GiveUp(Pending* pending) {
 
 bool AcceptLoop::Dispatch(Pending* pending) {
   switch (Sniff(pending->bytes)) {
-    case WireProtocol::kHttp2:
+    case WireProtocol::kHttp2: {
       if (options_.on_http2 == nullptr) return Refuse(pending, "grpc_is_not_served_here", "");
-      return HandOver(pending, options_.on_http2,
-                      options_.kafka == nullptr ? ConnectionCaps() : options_.kafka->ClientCaps());
+      ConnectionCaps caps = options_.kafka == nullptr ? ConnectionCaps() : options_.kafka->ClientCaps();
+      caps.relayed = relays_max_;
+      return HandOver(pending, options_.on_http2, caps);
+    }
     case WireProtocol::kTcp:
       if (options_.on_tcp == nullptr) break;
       return HandOver(pending, options_.on_tcp);
@@ -436,12 +424,15 @@ Connection AcceptLoop::TakeConnection(Pending* pending) {
 
 bool AcceptLoop::HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConnection)>& consumer,
                           ConnectionCaps caps) {
-  if (pending->slot != Slot::kRegistry) {
-    ReleaseSlot(pending);
-    if (!Register(*pending, caps)) return false;
-  }
+  ReleaseSlot(pending);
+  const Instant now = MonotonicNow();
+  Connection connection = TakeConnection(pending);
+  connection.overflow = registry_->Admit(pending->fd, pending->host, caps, now);
+  const bool is_overflow = connection.overflow != nullptr;
+  live_ = registry_->size();
   ++handed_over_;
-  consumer(TakeConnection(pending));
+  consumer(std::move(connection));
+  if (is_overflow) registry_->Evict(now);
   return false;
 }
 
@@ -508,11 +499,21 @@ void AcceptLoop::Close(Pending* pending) {
 void AcceptLoop::Tick(Instant now) {
   if (now < next_tick_) return;
   next_tick_ = now + kTickInterval;
-  registry_.Sweep();
-  live_ = registry_.size();
+  registry_->Sweep();
+  registry_->Evict(now);
+  live_ = registry_->size();
   if (reserve_fd_ < 0) TakeReserve();
   if (options_.tls != nullptr) options_.tls->ReloadIfChanged();
   if (options_.on_tick != nullptr) options_.on_tick();
+  if (options_.on_limit != nullptr) options_.on_limit(Problem(now));
+}
+
+std::optional<HealthProblem> AcceptLoop::Problem(Instant now) const {
+  const int free = ::fcntl(listen_fd_, F_DUPFD_CLOEXEC, 0);
+  if (free >= 0) ::close(free);
+  if (free >= 0 || errno != EMFILE) return registry_->Problem(now);
+  return LimitProblem(absl::StrCat("new files, and connections to port ", port_, ","), "ulimit -n",
+                      "Find what holds the process's file descriptors, or restart with a higher ulimit -n");
 }
 
 void AcceptLoop::TakeReserve() {
@@ -523,51 +524,6 @@ void AcceptLoop::TakeReserve() {
 void AcceptLoop::Log(absl::string_view kind, absl::string_view line, LogLevel level) {
   if (options_.log_sink->Enabled(level) && throttle_.Allow(absl::StrCat(kind, static_cast<int>(level)), MonotonicNow()))
     options_.log_sink->Write(level, "net", line);
-}
-
-// ---- Connection registry --------------------------------------------------------------------------------------------
-
-bool ConnectionRegistry::Fits(const std::string& address, ConnectionCaps caps) const {
-  return size() < std::min(total_max_, caps.total) && CountOf(address) < std::min(per_address_max_, caps.per_address);
-}
-
-bool ConnectionRegistry::HasRoom(const std::string& address, ConnectionCaps caps) {
-  if (Fits(address, caps)) return true;
-  Sweep();
-  return Fits(address, caps);
-}
-
-void ConnectionRegistry::Add(int fd, const std::string& address) {
-  // Remove any stale entry for `fd`. The kernel may have reused the descriptor of a closed connection.
-  Remove(fd);
-  struct stat info {};
-  if (::fstat(fd, &info) != 0) return;
-  connections_[fd] = {info.st_dev, info.st_ino, address};
-  ++per_address_[address];
-}
-
-void ConnectionRegistry::Remove(int fd) {
-  if (auto it = connections_.find(fd); it != connections_.end()) Erase(it);
-}
-
-void ConnectionRegistry::Sweep() {
-  for (auto it = connections_.begin(); it != connections_.end();) {
-    struct stat info {};
-    const bool lives =
-        ::fstat(it->first, &info) == 0 && info.st_dev == it->second.device && info.st_ino == it->second.inode;
-    it = lives ? std::next(it) : Erase(it);
-  }
-}
-
-int ConnectionRegistry::CountOf(const std::string& address) const {
-  auto it = per_address_.find(address);
-  return it == per_address_.end() ? 0 : it->second;
-}
-
-ConnectionRegistry::Connections::iterator ConnectionRegistry::Erase(Connections::iterator it) {
-  auto count = per_address_.find(it->second.address);
-  if (--count->second == 0) per_address_.erase(count);
-  return connections_.erase(it);
 }
 
 }  // namespace quorate::net

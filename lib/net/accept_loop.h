@@ -11,7 +11,7 @@
 // One thread polls the listening socket, a wake-up eventfd, and the connections that have sent nothing yet. A silent
 // connection therefore costs a descriptor, but never a thread (F-X03). On a port that serves Kafka, a silent connection
 // counts as a Kafka client, and has a Kafka client's idle timeout. The loop accepts a new connection even when the
-// limit on Kafka clients is reached, because it might come from another node or a quorate tool. The loop closes such a
+// limit on clients is reached, because it might come from another node or a quorate tool. The loop closes such a
 // connection unless its first bytes arrive within a short time.
 // TLS handshakes run on the loop's thread too. A flood of handshakes therefore takes at most one core, and never
 // occupies a thread that serves records. After a handler has taken a connection, the loop no longer reads from it, and
@@ -22,14 +22,11 @@
 #define QUORATE_NET_ACCEPT_LOOP_H_
 
 #include <sys/socket.h>
-#include <sys/types.h>
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <limits>
 #include <list>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -43,6 +40,7 @@
 #include "base/platform.h"
 #include "base/retry.h"
 #include "net/connection.h"
+#include "net/connection_registry.h"
 #include "net/log_throttle.h"
 #include "net/sniffer.h"
 #include "quorate/environment.h"
@@ -52,59 +50,6 @@
 namespace quorate::net {
 
 class TlsContext;
-
-// Limits that can only lower a port's own.
-struct ConnectionCaps {
-  int total = std::numeric_limits<int>::max();
-  int per_address = std::numeric_limits<int>::max();
-};
-
-// ---- Connection registry --------------------------------------------------------------------------------------------
-//
-// Counts the accepted connections that are still open, in total and per address (F-X06).
-//
-// gRPC closes the descriptors that it was handed, and doesn't tell the accept loop. Watching a duplicate descriptor is
-// no solution: it would cost a second descriptor per connection, even when descriptors are scarce, and would keep the
-// socket open after gRPC has closed it. So the registry stores each connection's descriptor and socket inode. Two open
-// sockets never have the same inode, so fstat shows whether the descriptor still refers to the same socket.
-//
-// Sweep makes this check for every connection. It runs before a limit refuses a connection, and periodically to update
-// the count of open connections. Sweeping 1,000 connections takes about 0.2 ms, and there is no cost per message.
-//
-// Use the registry only on the accept loop's thread.
-class ConnectionRegistry {
- public:
-  ConnectionRegistry(int total_max, int per_address_max) : total_max_(total_max), per_address_max_(per_address_max) {}
-
-  // Returns whether the limits allow another connection from `address`. Calls Sweep before it returns false.
-  bool HasRoom(const std::string& address, ConnectionCaps caps = {});
-  void Add(int fd, const std::string& address);
-  // Forgets `fd`. Call it before closing `fd`.
-  void Remove(int fd);
-  // Forgets the connections that their handlers have closed.
-  void Sweep();
-
-  [[nodiscard]] int size() const { return static_cast<int>(connections_.size()); }
-  [[nodiscard]] int CountOf(const std::string& address) const;
-
- private:
-  struct Connection {
-    dev_t device;
-    ino_t inode;
-    std::string address;
-  };
-  using Connections = std::map<int, Connection>;
-
-  [[nodiscard]] bool Fits(const std::string& address, ConnectionCaps caps) const;
-  Connections::iterator Erase(Connections::iterator it);
-
-  const int total_max_;
-  const int per_address_max_;
-  Connections connections_;  // by descriptor
-  std::map<std::string, int> per_address_;
-};
-
-// ---- Accept loop ----------------------------------------------------------------------------------------------------
 
 // A connection whose protocol is known. The receiver owns `fd` from now on.
 using AcceptedConnection = Connection;
@@ -146,6 +91,8 @@ struct AcceptLoopOptions {
   std::shared_ptr<ConnectionHandler> kafka;
   // Called about once a second on the loop's thread, so that the protocol handlers can do their housekeeping.
   absl::AnyInvocable<void()> on_tick;
+  // Called as often, with the limit that makes the port refuse connections, if there is one.
+  absl::AnyInvocable<void(std::optional<HealthProblem>)> on_limit;
   std::shared_ptr<LogSink> log_sink;
   // For tests: stands in for accept4(2).
   std::function<int(int listen_fd, sockaddr* address, unsigned int* length)> accept;
@@ -176,6 +123,8 @@ class AcceptLoop {
   void ServeKafka(std::shared_ptr<ConnectionHandler> handler) { options_.kafka = std::move(handler); }
   // Call it before Start.
   void RefuseHttp2() { options_.on_http2 = nullptr; }
+  // For a port that gives every HTTP/2 connection a relay, which takes more descriptors. Call it before Start.
+  void LimitRelays(int relays_max) { relays_max_ = relays_max; }
   // Closes the port and all connections that weren't handed over; no callback runs after Stop returns. A second call
   // does nothing.
   void Stop();
@@ -219,9 +168,7 @@ class AcceptLoop {
   void AcceptSome();
   void OnAccepted(int fd, const sockaddr* address);
   void OnAcceptFailure(int error);
-  // Returns false if the connection was over a limit, and is now closed.
-  bool TakeSlot(Pending* pending);
-  bool Register(const Pending& pending, ConnectionCaps caps = {});
+  void TakeSlot(Pending* pending);
   void ReleaseSlot(Pending* pending);
   void DropOldestOverflow();
   // The methods from here to Refuse return false once the connection is closed or handed over.
@@ -242,6 +189,7 @@ class AcceptLoop {
   static Connection TakeConnection(Pending* pending);
   void Close(Pending* pending);
   void Tick(Instant now);
+  [[nodiscard]] std::optional<HealthProblem> Problem(Instant now) const;
   void TakeReserve();
   void Log(absl::string_view kind, absl::string_view line, LogLevel level = LogLevel::kWarning);
 
@@ -255,7 +203,8 @@ class AcceptLoop {
   Instant next_tick_;
   LogThrottle throttle_{absl::Seconds(10)};
   PendingList pending_;
-  ConnectionRegistry registry_;
+  const std::shared_ptr<ConnectionRegistry> registry_;
+  std::optional<int> relays_max_;
   const int overflow_max_;
   int overflow_ = 0;
   const std::shared_ptr<ListenGate> gate_ = std::make_shared<ListenGate>();
@@ -265,7 +214,6 @@ class AcceptLoop {
 
   std::atomic<uint64_t> accepted_{0};
   std::atomic<uint64_t> handed_over_{0};
-  std::atomic<uint64_t> refused_cap_{0};
   std::atomic<uint64_t> refused_protocol_{0};
   std::atomic<uint64_t> handshake_timeouts_{0};
   std::atomic<uint64_t> accept_failures_{0};

@@ -12,7 +12,8 @@
 
 namespace quorate::net {
 
-class TlsSession;  // lib/net/tls_session.h
+class OverflowSlot;  // lib/net/connection_registry.h
+class TlsSession;    // lib/net/tls_session.h
 
 inline constexpr char kAnonymousPrincipal[] = "User:ANONYMOUS";
 
@@ -25,6 +26,8 @@ struct Connection {
   // The peer's principal. If the peer presented a verified certificate, this is "User:" followed by a user name. The
   // principal mapping rules derive that name from the certificate's subject.
   std::string principal = kAnonymousPrincipal;
+  // Set if an incoming connection is beyond the clients' limits. Its handler serves nothing without a claim to stay.
+  std::shared_ptr<OverflowSlot> overflow = {};
 };
 
 }  // namespace quorate::net

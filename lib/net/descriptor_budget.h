@@ -33,11 +33,14 @@ class DescriptorBudget {
   [[nodiscard]] int response_files() const { return Part(32); }
   // Kafka connections from other brokers, and connections on controller listeners.
   [[nodiscard]] int cluster_connections() const { return Part(16); }
-  // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
+  // TCP and gRPC connections, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
+  // Beyond a port's limits: the peers' streams, and as many connections for the calls of nodes.
+  [[nodiscard]] int node_connections() const { return Part(32); }
   // Extra connections that are accepted after the clients() limit is reached. A new connection can't be refused at
-  // once, because it may come from another node instead of a client. This share applies separately in two places:
+  // once, because it may come from another node instead of a client. This share applies separately in three places:
   // * in each listener, to connections whose protocol is still unknown;
+  // * in each listener, to TCP and gRPC connections whose caller is still unknown;
   // * in the Kafka server, to connections whose first request hasn't arrived.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 

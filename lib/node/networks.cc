@@ -4,15 +4,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <map>
 #include <optional>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "absl/strings/match.h"
 #include "base/null_argument.h"
-#include "base/recent_problems.h"
 #include "base/recognizable.h"
 #include "net/accept_loop.h"
 #include "net/descriptor_budget.h"
@@ -20,6 +18,7 @@
 #include "node/node_ports.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
+#include "service/by_key/key_codec.h"
 #include "transport/detours.h"
 #include "transport/tcp_listener.h"
 #include "transport/tcp_rpc_client.h"
@@ -27,10 +26,14 @@
 namespace quorate {
 namespace {
 
+bool IsNodeCall(absl::string_view method, absl::string_view payload) {
+  if (method == service::kKeyMethod) return service::IsFromInstance(payload);
+  return absl::StartsWith(method, "/quorate.v1.Controller/") || absl::StartsWith(method, "/quorate.v1.Groups/");
+}
+
 class SocketNodeListener final : public Recognizable<SocketNodeListener, NodeListener> {
  public:
-  SocketNodeListener(std::unique_ptr<TcpListener> listener, int lowest_limit)
-      : listener_(std::move(listener)), lowest_limit_(lowest_limit) {}
+  explicit SocketNodeListener(std::unique_ptr<TcpListener> listener) : listener_(std::move(listener)) {}
   ~SocketNodeListener() override { listener_->Stop(absl::ZeroDuration()); }
 
   RpcServer* server() override { return listener_.get(); }
@@ -39,7 +42,6 @@ class SocketNodeListener final : public Recognizable<SocketNodeListener, NodeLis
   void Stop(absl::Duration grace) override { listener_->Stop(grace); }
   bool SupportsKafka() override { return true; }
   bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override {
-    kafka_ = handler;
     return listener_->ServeKafka(std::move(handler));
   }
   bool Attach(const std::string& name, node::NetworkContext* context) override {
@@ -49,6 +51,7 @@ class SocketNodeListener final : public Recognizable<SocketNodeListener, NodeLis
     // Nodes call only controllers and instances, so a clients' port has one way in less.
     const bool is_for_instances = name == context->instance_listener;
     if (!options.peer_tcp || !(options.IsControllerListener(name) || is_for_instances)) server.Disable();
+    if (options.IsControllerListener(name) || is_for_instances) server.gate().RecognizeNodes(IsNodeCall);
     if (is_for_instances) context->instance_doors.push_back(server.door());
     if (options.IsControllerListener(name)) context->doors.push_back(server.door());
     if (const auto accounts = context->accounts.find(name); accounts != context->accounts.end()) {
@@ -60,28 +63,8 @@ class SocketNodeListener final : public Recognizable<SocketNodeListener, NodeLis
 
   TcpListener* listener() { return listener_.get(); }
 
-  std::vector<HealthProblem> Problems(Instant now) {
-    const uint64_t refused = listener_->counters().refused_cap;
-    if (noted_refusals_.exchange(refused) < refused) {
-      problems_.Note(now,
-                     LimitProblem(absl::StrCat("gRPC and peer connections to port ", port()), "that port's limit",
-                                  "Close connections, raise the connection limits, or restart with a higher ulimit -n"),
-                     {}, [this] { return IsAtLimit(); });
-    }
-    return problems_.List(now);
-  }
-
  private:
-  [[nodiscard]] bool IsAtLimit() const {
-    const net::ConnectionCaps caps = kafka_ == nullptr ? net::ConnectionCaps() : kafka_->ClientCaps();
-    return listener_->counters().live >= std::min({lowest_limit_, caps.total, caps.per_address});
-  }
-
   const std::unique_ptr<TcpListener> listener_;
-  const int lowest_limit_;                         // of the port's own
-  std::shared_ptr<net::ConnectionHandler> kafka_;  // set before Start
-  std::atomic<uint64_t> noted_refusals_ = 0;
-  RecentProblems problems_;
 };
 
 class SocketNodeNetwork : public NodeNetwork {
@@ -96,14 +79,11 @@ class SocketNodeNetwork : public NodeNetwork {
     listener.tls = options.security.Of(bind.listener).tls;
     listener.limit_http2_headers = true;
     listener.log_sink = log_sink_;
-    // A relayed gRPC connection takes three descriptors (transport/grpc_relays.h).
-    const int lowest_limit = std::min({listener.connections_max, listener.connections_per_address_max,
-                                       net::DescriptorBudget::OfProcess().rpc_connections() / 3});
     using Made = absl::StatusOr<std::unique_ptr<TcpListener>>;
     Made made =
         grpc_ == nullptr ? TcpListener::Create(std::move(listener)) : Made(grpc_->listener(std::move(listener)));
     if (!made.ok()) return made.status();
-    return std::make_unique<SocketNodeListener>(*std::move(made), lowest_limit);
+    return std::make_unique<SocketNodeListener>(*std::move(made));
   }
 
   std::unique_ptr<Transport> MakeTransport(NodeListener* listener, const Endpoint&) override {
@@ -276,9 +256,10 @@ std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network, 
   return std::make_shared<InProcessNodeNetwork>(network, std::move(principal));
 }
 
-std::vector<HealthProblem> node::ProblemsOfListener(NodeListener& listener, Instant now) {
+std::vector<HealthProblem> node::ProblemsOfListener(NodeListener& listener) {
   auto* const own = SocketNodeListener::Recognize(&listener);
-  return own == nullptr ? std::vector<HealthProblem>() : own->Problems(now);
+  const std::optional<HealthProblem> limit = own == nullptr ? std::nullopt : own->listener()->tcp_server()->limit();
+  return limit.has_value() ? std::vector{*limit} : std::vector<HealthProblem>();
 }
 
 }  // namespace quorate

@@ -25,7 +25,7 @@ struct GrpcFactories {
 std::shared_ptr<NodeNetwork> NewTcpNodeNetwork(std::shared_ptr<LogSink> log_sink, const GrpcFactories* grpc = nullptr);
 
 // Reports a listener on real sockets that refuses connections at its limit.
-std::vector<HealthProblem> ProblemsOfListener(NodeListener& listener, Instant now);
+std::vector<HealthProblem> ProblemsOfListener(NodeListener& listener);
 
 }  // namespace quorate::node
 

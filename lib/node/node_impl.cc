@@ -289,8 +289,7 @@ NodeHealth::Sources NodeImpl::SourcesForHealth() {
     std::vector<HealthProblem> problems;
     UseEngine([&](quorum::Engine& /*engine*/) {
       problems = data_->Problems();
-      for (const BoundListener& port : ports_.listeners)
-        AppendProblems(ProblemsOfListener(*port.listener, dependencies_.clock->Now()), &problems);
+      for (const BoundListener& port : ports_.listeners) AppendProblems(ProblemsOfListener(*port.listener), &problems);
       AppendProblems(hub_.Problems(), &problems);
       if (shards_ != nullptr) AppendProblems(shards_->OverdueWaits(), &problems);
     });

@@ -42,9 +42,7 @@ constexpr absl::Duration kConnectionIdleMax = absl::Minutes(10);
 
 GrpcListenerImpl::GrpcListenerImpl(GrpcListenerOptions options) : options_(std::move(options)) {
   if (options_.log_sink == nullptr) options_.log_sink = NullLogSink();
-  if (options_.tls.has_value() || options_.limit_http2_headers)
-    relays_ = std::make_unique<GrpcRelays>(options_.log_sink);
-  relay_descriptors_max_ = net::DescriptorBudget::OfProcess().clients();
+  relays_ = std::make_unique<GrpcRelays>(options_.log_sink);
 }
 
 GrpcListenerImpl::~GrpcListenerImpl() { Stop(absl::ZeroDuration()); }
@@ -62,6 +60,7 @@ absl::Status GrpcListenerImpl::Bind() {
   absl::StatusOr<std::unique_ptr<net::AcceptLoop>> created = net::AcceptLoop::Create(std::move(loop));
   if (!created.ok()) return created.status();
   loop_ = *std::move(created);
+  if (relays_all_) loop_->LimitRelays(GrpcRelays::CountFor(net::DescriptorBudget::OfProcess().clients()));
   return absl::OkStatus();
 }
 
@@ -74,7 +73,7 @@ void GrpcListenerImpl::Handle(std::string method, RpcHandler handler) {
 bool GrpcListenerImpl::ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) {
   loop_->ServeKafka(std::move(handler));
   // The clients' share belongs to Kafka's clients now.
-  relay_descriptors_max_ = net::DescriptorBudget::OfProcess().rpc_connections();
+  if (relays_all_) loop_->LimitRelays(GrpcRelays::CountFor(net::DescriptorBudget::OfProcess().rpc_connections()));
   return true;
 }
 
@@ -138,11 +137,11 @@ void GrpcListenerImpl::HandOver(net::AcceptedConnection connection) {
                                                  " reason=grpc_cannot_start error=\"", started.message(), "\""));
   }
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;
-  if (relays_ == nullptr) {
+  if (!relays_all_ && connection.overflow == nullptr) {
     parameters.fd = connection.fd;
     parameters.read_buffer = ToByteBuffer(std::move(connection.first_bytes));
   } else {
-    const std::optional<int> relayed = relays_->Add(std::move(connection), relay_descriptors_max_);
+    const std::optional<int> relayed = relays_->Add(std::move(connection));
     if (!relayed.has_value()) {
       ++refused_relays_;
       return;
@@ -154,8 +153,9 @@ void GrpcListenerImpl::HandOver(net::AcceptedConnection connection) {
 
 absl::StatusOr<GrpcCaller> GrpcListenerImpl::CallerOf(const grpc::ServerContextBase& context) const {
   if (refusing_.load()) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping");
-  if (relays_ == nullptr) return GrpcCaller{.address = context.peer()};
-  std::optional<GrpcCaller> caller = relays_->Find(context.peer());
+  std::string peer = context.peer();
+  if (!relays_all_ && !GrpcRelays::IsRelay(peer)) return GrpcCaller{.address = std::move(peer)};
+  std::optional<GrpcCaller> caller = relays_->Find(peer);
   if (!caller.has_value()) return MakeError(Reason::kUnreachable, Outcome::kNotApplied, "the connection has closed");
   return *std::move(caller);
 }
@@ -179,7 +179,7 @@ void GrpcListenerImpl::Stop(absl::Duration grace) {
     server_->Shutdown(std::chrono::system_clock::now() + absl::ToChronoNanoseconds(grace));
     server_->Wait();
   }
-  if (relays_ != nullptr) relays_->Stop();
+  relays_->Stop();
   tcp_.AwaitStop(deadline);
   const std::lock_guard<std::mutex> lock(mutex_);
   stopped_ = true;
@@ -196,7 +196,8 @@ grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCal
   const absl::StatusOr<GrpcCaller> caller = CallerOf(*context);
   if (!caller.ok()) return new RefusedCall(context, caller.status());
   if (const auto method = handlers_.find(context->method()); method != handlers_.end()) {
-    return new UnaryCall(context, method->first, method->second.get(), *caller, options_.call_timeout_max, &watch_);
+    return new UnaryCall(context, method->first, method->second.get(), *caller, options_.call_timeout_max, &watch_,
+                         &tcp_.gate());
   }
   if (context->method() == kPeerExchangeMethod && door_->IsInUse()) {
     if (auto* stream = ServeGrpcPeer(door_, context, *caller); stream != nullptr) return stream;
@@ -204,6 +205,8 @@ grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCal
                                               "this port takes no more peers now: it stops, or too many wait"));
   }
   if (const ByteStreamFactory* const factory = tcp_.FindStream(context->method())) {
+    if (absl::Status full = tcp_.gate().Admit(caller->overflow.get(), context->method(), ""); !full.ok())
+      return new RefusedCall(context, full);
     return new ServedByteStream(context, *factory, caller->principal);
   }
   constexpr size_t kShownBytesMax = 200;
@@ -285,10 +288,11 @@ void CallWatch::EndOverdue(Instant now) {
 }
 
 UnaryCall::UnaryCall(grpc::CallbackServerContext* context, absl::string_view method, RpcHandler* handler,
-                     GrpcCaller caller, absl::Duration timeout_max, CallWatch* watch)
+                     GrpcCaller caller, absl::Duration timeout_max, CallWatch* watch, const CallGate* gate)
     : context_(context),
       method_(method),
       handler_(handler),
+      gate_(gate),
       caller_(std::move(caller)),
       timeout_(TimeLeft(*context)),
       claim_(std::make_shared<CallClaim>(this)) {
@@ -313,6 +317,8 @@ void UnaryCall::OnReadDone(bool ok) {
   }
   RpcRequest request{method_, TakeString(&request_), std::min(timeout_, TimeLeft(*context_)),
                      std::move(caller_.address), std::move(caller_.principal)};
+  if (absl::Status full = gate_->Admit(caller_.overflow.get(), method_, request.payload); !full.ok())
+    return claim->Complete(std::move(full));
   auto reply = std::make_unique<ReplyOnce>(claim);
   (*handler_)(std::move(request), [reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
     reply->Send(std::move(result));

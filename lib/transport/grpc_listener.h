@@ -85,7 +85,7 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
  public:
   // Deletes itself. `method` and `handler` live as long as the server. `watch` gets the call if it needs watching.
   UnaryCall(grpc::CallbackServerContext* context, absl::string_view method, RpcHandler* handler, GrpcCaller caller,
-            absl::Duration timeout_max, CallWatch* watch);
+            absl::Duration timeout_max, CallWatch* watch, const CallGate* gate);
 
  private:
   friend class CallClaim;
@@ -98,6 +98,7 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
   grpc::CallbackServerContext* const context_;
   const absl::string_view method_;
   RpcHandler* const handler_;
+  const CallGate* const gate_;
   GrpcCaller caller_;
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
@@ -144,8 +145,10 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   absl::flat_hash_map<std::string, std::unique_ptr<RpcHandler>> handlers_;
   TcpServer tcp_{options_};
   const std::shared_ptr<PeerDoor> door_ = tcp_.door();
-  std::unique_ptr<GrpcRelays> relays_;  // null: gRPC reads the sockets itself
-  int relay_descriptors_max_ = 0;
+  // If false, gRPC reads the sockets itself. One in an overflow slot still gets a relay, through which it can be
+  // closed.
+  const bool relays_all_ = options_.tls.has_value() || options_.limit_http2_headers;
+  std::unique_ptr<GrpcRelays> relays_;
   std::atomic<uint64_t> refused_relays_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   std::unique_ptr<grpc::Server> server_;  // the accept thread sets it

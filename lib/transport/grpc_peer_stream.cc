@@ -192,6 +192,7 @@ class GrpcStreamOpener final : public StreamOpener {
 grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& door,
                                               grpc::GenericCallbackServerContext* context, const GrpcCaller& caller) {
   const auto stream = std::make_shared<GrpcInboundStream>(door, context, caller);
+  stream->set_overflow(caller.overflow);
   if (!door->Enter(stream)) return nullptr;
   stream->Start();
   return stream.get();

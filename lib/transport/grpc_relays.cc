@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "base/platform.h"
+#include "net/connection_registry.h"
 #include "net/monotonic.h"
 #include "net/relay.h"
 #include "quorate/limits.h"
@@ -32,6 +33,7 @@ constexpr uint8_t kEndHeadersFlag = 4;
 constexpr size_t kHeaderBlockBytesMax = 4 * limits::kRpcMetadataBytesMax;
 constexpr int kDescriptorsPerRelay = 3;
 constexpr int kRelaysMin = 16;
+constexpr absl::string_view kRelayScheme = "unix-abstract:";
 
 std::string GrpcAddressOf(absl::string_view peer) {
   return absl::StrCat(absl::StartsWith(peer, "[") ? "ipv6:" : "ipv4:", peer);
@@ -71,20 +73,20 @@ absl::Status HeaderLimit::Feed(absl::string_view bytes) {
   return absl::OkStatus();
 }
 
-std::optional<int> GrpcRelays::Add(net::Connection connection, int descriptors_max) {
-  const absl::StatusOr<int> added = TryAdd(&connection, descriptors_max);
+int GrpcRelays::CountFor(int descriptors) { return std::max(descriptors / kDescriptorsPerRelay, kRelaysMin); }
+
+bool GrpcRelays::IsRelay(absl::string_view peer) { return absl::StartsWith(peer, kRelayScheme); }
+
+std::optional<int> GrpcRelays::Add(net::Connection connection) {
+  const absl::StatusOr<int> added = TryAdd(&connection);
   if (added.ok()) return *added;
   ::close(connection.fd);
   Log("too_many_connections", connection.peer, added.status());
   return std::nullopt;
 }
 
-absl::StatusOr<int> GrpcRelays::TryAdd(net::Connection* connection, int descriptors_max) {
+absl::StatusOr<int> GrpcRelays::TryAdd(net::Connection* connection) {
   const MutexLock lock(mutex_);
-  if (std::ssize(entries_) >= std::max(descriptors_max / kDescriptorsPerRelay, kRelaysMin)) {
-    return absl::ResourceExhaustedError(
-        "too few file descriptors for another gRPC connection, which needs three: raise ulimit -n");
-  }
   if (thread_ == nullptr) {
     absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start("quorate-relay");
     if (!thread.ok()) return thread.status();
@@ -102,9 +104,10 @@ absl::StatusOr<int> GrpcRelays::TryAdd(net::Connection* connection, int descript
     ::close(ends[1]);
     return failed;
   }
-  const std::string key = absl::StrCat("unix-abstract:", name);
+  const std::string key = absl::StrCat(kRelayScheme, name);
   Entry& entry = entries_[key];
-  entry.caller = {GrpcAddressOf(connection->peer), connection->tls == nullptr ? "" : connection->principal};
+  entry.caller = {GrpcAddressOf(connection->peer), connection->tls == nullptr ? "" : connection->principal,
+                  connection->overflow};
   net::RelayCallbacks callbacks;
   callbacks.inspect = [limit = HeaderLimit(kHeaderBlockBytesMax)](absl::string_view bytes) mutable {
     return limit.Feed(bytes);
@@ -115,6 +118,11 @@ absl::StatusOr<int> GrpcRelays::TryAdd(net::Connection* connection, int descript
     entries_.erase(key);
   };
   entry.relay = net::Relay::Start(thread_.get(), std::move(*connection), ends[0], std::move(callbacks));
+  if (entry.caller.overflow != nullptr) {
+    entry.caller.overflow->OnEviction([weak = std::weak_ptr(entry.relay)] {
+      if (const std::shared_ptr<net::Relay> relay = weak.lock()) relay->Close();
+    });
+  }
   return ends[1];
 }
 

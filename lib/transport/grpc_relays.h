@@ -51,6 +51,7 @@ class HeaderLimit {
 struct GrpcCaller {
   std::string address = {};    // as gRPC writes it: "ipv4:127.0.0.1:54321"
   std::string principal = {};  // empty on a plain connection
+  std::shared_ptr<net::OverflowSlot> overflow = {};
 };
 
 class GrpcRelays {
@@ -59,8 +60,12 @@ class GrpcRelays {
   ~GrpcRelays() { Stop(); }
 
   // Takes ownership of `connection`. Returns the descriptor for gRPC. On failure, closes the connection, logs the
-  // reason and returns nullopt. `descriptors_max` is the approximate limit on the descriptors of all relays together.
-  std::optional<int> Add(net::Connection connection, int descriptors_max);
+  // reason and returns nullopt.
+  std::optional<int> Add(net::Connection connection);
+  // How many relays fit into so many descriptors.
+  static int CountFor(int descriptors);
+  // Whether gRPC's name for a peer is that of a relay, open or closed.
+  static bool IsRelay(absl::string_view peer);
   // `peer` is the peer name that gRPC reports for a call. Returns nullopt if that connection has closed.
   [[nodiscard]] std::optional<GrpcCaller> Find(const std::string& peer) const;
   // Closes all connections, and joins the thread. It must not run concurrently with Add.
@@ -72,7 +77,7 @@ class GrpcRelays {
     std::shared_ptr<net::Relay> relay;
   };
 
-  absl::StatusOr<int> TryAdd(net::Connection* connection, int descriptors_max);
+  absl::StatusOr<int> TryAdd(net::Connection* connection);
   void Log(absl::string_view reason, const std::string& peer, const absl::Status& why);
 
   const std::shared_ptr<LogSink> log_sink_;

@@ -7,6 +7,7 @@
 #include "quorate/status.h"
 #include "security/principal.h"
 #include "transport/admission.h"
+#include "transport/call_gate.h"
 #include "transport/peer_door.h"
 #include "transport/peer_hub.h"
 
@@ -103,6 +104,7 @@ absl::Status InboundStream::AcceptHello(absl::string_view bytes) {
   door_->Release(this);
   ends_.local = hub_->identity();
   if (absl::Status s = hub_->OnInboundHello(*hello, introduction_); !s.ok()) return s;
+  if (overflow_ != nullptr && !overflow_->Claim(net::CallerKind::kPeer)) return PortIsFull(Reason::kShuttingDown);
   ends_.remote = hello->who;
   greeted_ = true;
   Write(EncodeHello({ends_.local, kNoNode}));

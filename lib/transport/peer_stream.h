@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "net/connection.h"
 #include "quorate/environment.h"
 #include "quorate/messages.h"
 #include "transport/peer_codec.h"
@@ -100,6 +101,9 @@ class InboundStream : public PeerStream, public std::enable_shared_from_this<Inb
   [[nodiscard]] IncarnationId remote_life() const { return ends_.remote.incarnation; }
   [[nodiscard]] const PeerIntroduction& introduction() const { return introduction_; }
 
+  // Before the hello, which then needs room on the port. Null for a connection within the port's limits.
+  void set_overflow(std::shared_ptr<net::OverflowSlot> slot) { overflow_ = std::move(slot); }
+
   // Whether responses to remote() go out here. The hub's.
   std::atomic<bool> is_return_path{false};
 
@@ -117,6 +121,7 @@ class InboundStream : public PeerStream, public std::enable_shared_from_this<Inb
   const std::string address_;
   const std::string principal_;
   const Instant created_;
+  std::shared_ptr<net::OverflowSlot> overflow_;
   PeerIntroduction introduction_;  // set before a hub adopts the stream
 };
 

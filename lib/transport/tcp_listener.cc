@@ -104,6 +104,7 @@ absl::StatusOr<net::AcceptLoopOptions> PortOptions(const TcpListenerOptions& opt
     if (absl::Status usable = loop.tls->CheckServer(); !usable.ok()) return usable;
   }
   loop.on_tcp = [server](net::Connection connection) { server->OnConnection(std::move(connection)); };
+  loop.on_limit = [server](std::optional<HealthProblem> problem) { server->NoteLimit(std::move(problem)); };
   loop.log_sink = options.log_sink;
   loop.executors = options.executors;
   return loop;

@@ -127,6 +127,12 @@ absl::Status TcpServer::Session::Handle(FrameType type, net::Frame body, net::Bu
   if (type == FrameType::kRequest && carries_calls()) {
     const std::optional<RequestBody> request = DecodeRequest(body.bytes);
     if (!request.has_value()) return UnexpectedFrame();
+    // A refusal leaves the connection open, so that the requests behind this one get theirs too.
+    if (absl::Status full = server_.gate_.Admit(caller_.overflow.get(), request->method, request->payload);
+        !full.ok()) {
+      stream().Send(EncodeResponse(request->id, std::move(full)));
+      return absl::OkStatus();
+    }
     server_.calls_->Begin(caller_, *request, std::move(share));
     return absl::OkStatus();
   }
@@ -216,8 +222,14 @@ absl::Duration TcpServer::Session::SessionLifetime(absl::Duration of_credential)
 }
 
 absl::Status TcpServer::Session::Accept(absl::string_view token, absl::Duration lifetime) {
+  // Only clients open byte streams. Before the kAccept, the client knows that it has sent no proposal.
+  if (purpose_ == TcpPurpose::kStream && caller_.overflow != nullptr &&
+      !caller_.overflow->Claim(net::CallerKind::kClient)) {
+    return PortIsFull(Reason::kShuttingDown);
+  }
   if (!accepted_.load() && purpose_ == TcpPurpose::kPeer) {
     auto peer = std::make_shared<TcpInboundStream>(server_.door_, caller_.stream, caller_.address, caller_.principal);
+    peer->set_overflow(caller_.overflow);
     if (!server_.door_->Enter(peer)) {
       return MakeError(Reason::kShuttingDown, Outcome::kNotApplied,
                        "the listener is stopping, or too many peers are connecting");
@@ -320,8 +332,19 @@ void TcpServer::OnConnection(net::Connection connection) {
   options.frame_bytes_max = LoginFrameBytesMax();
   options.waits_for_output = purpose == TcpPurpose::kCalls;
   options.budget = is_peer ? nullptr : calls_->budget();
-  TcpServedCalls::Caller caller{.address = connection.peer, .principal = connection.principal};
+  TcpServedCalls::Caller caller{
+      .address = connection.peer, .principal = connection.principal, .overflow = connection.overflow};
   caller.stream = net::FrameStream::Make(lane.thread.get(), std::move(connection), options);
+  if (caller.overflow != nullptr) {
+    // A client that heard nothing would take this port for one without the protocol.
+    const auto close = [weak = std::weak_ptr(caller.stream)] {
+      const std::shared_ptr<net::FrameStream> stream = weak.lock();
+      if (stream == nullptr) return;
+      stream->Send(EncodeRefusal(PortIsFull(Reason::kShuttingDown)));
+      stream->Close(PortIsFull(Reason::kShuttingDown));
+    };
+    caller.overflow->OnEviction(close, /*awaits_hello=*/is_peer);
+  }
   const auto session = std::make_shared<Session>(this, &lane, purpose, std::move(caller));
   {
     const MutexLock lock(mutex_);
@@ -352,6 +375,25 @@ void TcpServer::Tick(Instant now) {
   door_->EndOverdue(now);
   calls_->EndOverdue(now);
   for (const auto& session : Sessions()) session->Tick(now);
+}
+
+std::optional<HealthProblem> TcpServer::limit() const {
+  const MutexLock lock(limit_mutex_);
+  return limit_;
+}
+
+void TcpServer::NoteLimit(std::optional<HealthProblem> problem) {
+  {
+    const MutexLock lock(limit_mutex_);
+    if (!std::exchange(limit_, problem).has_value() && !problem.has_value()) return;
+  }
+  const MutexLock lock(watcher_mutex_);
+  if (limit_watcher_ != nullptr) limit_watcher_(problem);
+}
+
+void TcpServer::WatchLimit(std::function<void(const std::optional<HealthProblem>&)> watcher) {
+  const MutexLock lock(watcher_mutex_);
+  limit_watcher_ = std::move(watcher);
 }
 
 void TcpServer::BeginStop() {

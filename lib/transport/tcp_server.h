@@ -12,8 +12,10 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +34,7 @@
 #include "quorate/transport_adapters.h"
 #include "security/sasl.h"
 #include "transport/byte_stream.h"
+#include "transport/call_gate.h"
 #include "transport/peer_door.h"
 #include "transport/tcp_frames.h"
 
@@ -53,6 +56,7 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
     std::shared_ptr<net::FrameStream> stream = {};
     std::string address = {};
     std::string principal = {};
+    std::shared_ptr<net::OverflowSlot> overflow = {};
   };
 
   explicit TcpServedCalls(absl::Duration timeout_max) : timeout_max_(timeout_max) {}
@@ -128,6 +132,15 @@ class TcpServer {
   [[nodiscard]] ExecutorFactory* executors() const { return executors_; }  // may be null
   // The thread for the outgoing connections of the port's services. It runs while one of them holds it.
   absl::StatusOr<std::shared_ptr<net::IoThread>> OutgoingThread();
+  // Judges the port's calls, both TCP and gRPC.
+  CallGate& gate() { return gate_; }
+
+  // The limit that makes the port refuse connections, as of the last tick.
+  [[nodiscard]] std::optional<HealthProblem> limit() const;
+  void NoteLimit(std::optional<HealthProblem> problem);
+  // `watcher` hears of the limit at each tick, and once of its end. It replaces the last one, whose call has ended when
+  // this returns.
+  void WatchLimit(std::function<void(const std::optional<HealthProblem>&)> watcher);
 
   void OnConnection(net::Connection connection);
   // Call it about once a second.
@@ -167,6 +180,12 @@ class TcpServer {
   Lane call_lane_;
   Lane stream_lane_;
   absl::flat_hash_map<std::string, ByteStreamFactory> streams_;
+  CallGate gate_;
+
+  Mutex watcher_mutex_;  // held while the watcher runs
+  std::function<void(const std::optional<HealthProblem>&)> limit_watcher_ QUORATE_GUARDED_BY(watcher_mutex_);
+  mutable Mutex limit_mutex_;
+  std::optional<HealthProblem> limit_ QUORATE_GUARDED_BY(limit_mutex_);
 
   Mutex mutex_;
   CondVar none_left_;

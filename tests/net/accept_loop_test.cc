@@ -343,8 +343,42 @@ TEST_CASE("the port survives running out of descriptors", "[net]") {
   CHECK(WEXITSTATUS(status) == 0);
 }
 
+TEST_CASE("Overflow slots are few, and known clients lose theirs first and peers last", "[net]") {
+  // So few descriptors give four slots of each kind.
+  const auto registry = std::make_shared<ConnectionRegistry>(
+      ConnectionRegistry::Options{.total_max = 0, .per_address_max = 1, .descriptors = DescriptorBudget(64)});
+  std::vector<int> sockets, evicted;
+  std::vector<std::shared_ptr<OverflowSlot>> slots;
+  const Instant start;
+  const auto connect = [&](bool awaits_hello = false) {
+    const int index = static_cast<int>(slots.size());
+    const Instant now = start + absl::Milliseconds(index);
+    sockets.push_back(::socket(AF_INET, SOCK_STREAM, 0));
+    slots.push_back(registry->Admit(sockets.back(), "x", {}, now));
+    slots.back()->OnEviction([&evicted, index] { evicted.push_back(index); }, awaits_hello);
+    registry->Evict(now);
+    return slots.back();
+  };
+  connect(/*awaits_hello=*/true);
+  connect();
+  CHECK_FALSE(connect()->Claim(CallerKind::kClient));
+  for (int i = 0; i < 3; ++i) connect();
+  CHECK(evicted == std::vector{2, 1});
+  CHECK_FALSE(slots[1]->Claim(CallerKind::kNode));
+
+  // Callers that pose as nodes can't take the peers' slots.
+  for (size_t i = 3; i < 6; ++i) CHECK(slots[i]->Claim(CallerKind::kNode));
+  CHECK(connect()->Claim(CallerKind::kNode));
+  CHECK_FALSE(connect()->Claim(CallerKind::kNode));
+  CHECK(slots[0]->Claim(CallerKind::kPeer));
+  registry->Evict(start + absl::Minutes(1));
+  CHECK(evicted == std::vector{2, 1, 7});
+  CHECK(registry->refused() == 3);
+  for (const int socket : sockets) ::close(socket);
+}
+
 TEST_CASE("connections are recognised by their inode", "[net]") {
-  ConnectionRegistry registry(2, 2);
+  ConnectionRegistry registry({.total_max = 2, .per_address_max = 2});
   const int a = ::socket(AF_INET, SOCK_STREAM, 0);
   const int b = ::socket(AF_INET, SOCK_STREAM, 0);
   registry.Add(a, "x");

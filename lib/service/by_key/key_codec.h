@@ -48,6 +48,8 @@ struct KeyRoutes {
 
 std::string EncodeKeyRequest(const KeyRequest& request);
 absl::StatusOr<KeyRequest> DecodeKeyRequest(absl::string_view bytes);
+// Reads only `from_instance`.
+inline bool IsFromInstance(absl::string_view request) { return request.size() > 1 && request[1] == 1; }
 
 std::string EncodeKeyRoutes(const KeyRoutes& routes);
 // Decoded routes have at least one partition and one host.

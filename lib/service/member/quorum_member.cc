@@ -26,6 +26,7 @@
 #include "service/member/member_security.h"
 #include "service/member/own_log_store.h"
 #include "service/member/own_methods.h"
+#include "service/member/port_watch.h"
 #include "service/member/safe_start.h"
 
 namespace quorate {
@@ -141,6 +142,8 @@ class QuorumMemberImpl final : public QuorumMember {
     if (status.ok() && options.clients.has_value())
       status = Keep(service::ServeClients(*options.clients, listener_.get(), network.grpc, parts));
     if (status.ok() && parts.tls.has_value()) status = Keep(service::WatchCertificate(parts, options.quorum));
+    if (status.ok() && listener_ != nullptr)
+      status = Keep(std::make_unique<service::PortWatch<QuorumNode>>(*listener_, node_.get()));
     RpcServer* port = listener_.get();
     if (options.authorize != nullptr || !options.rpc_operations.empty()) port = &methods_.emplace(options, port);
     if (status.ok() && options.attach_rpc != nullptr) status = options.attach_rpc(node_.get(), port);

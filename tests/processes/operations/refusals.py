@@ -201,7 +201,7 @@ def rpc_connections(nodes: Single) -> None:
     held = [connect(nodes.controller_ports[1]) for _ in range(1024 // 16 + 1)]
     for each in held:
         each.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")  # the preface, and no settings
-    nodes.await_problem("limit_reached", "gRPC and peer connections", "Close connections")
+    nodes.await_problem("limit_reached", "connections of clients to port", "Close connections")
     for each in held:
         each.close()
     nodes.await_health()
