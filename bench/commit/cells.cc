@@ -10,15 +10,12 @@
 namespace quorate::bench {
 namespace {
 
-constexpr std::pair<Path, const char*> kPaths[] = {{Path::kInProcess, "in_process"},
-                                                   {Path::kInProcessAsync, "in_process_async"},
-                                                   {Path::kEngine, "engine"},
-                                                   {Path::kGrpcUnary, "grpc_unary"},
-                                                   {Path::kGrpcStream, "grpc_stream"},
-                                                   {Path::kForward, "forward"},
-                                                   {Path::kGrpcEcho, "grpc_echo"},
-                                                   {Path::kReadLeader, "read_leader"},
-                                                   {Path::kReadFollower, "read_follower"}};
+constexpr std::pair<Path, const char*> kPaths[] = {
+    {Path::kInProcess, "in_process"},   {Path::kInProcessAsync, "in_process_async"},
+    {Path::kEngine, "engine"},          {Path::kClient, "client"},
+    {Path::kGrpcUnary, "grpc_unary"},   {Path::kGrpcStream, "grpc_stream"},
+    {Path::kForward, "forward"},        {Path::kGrpcEcho, "grpc_echo"},
+    {Path::kReadLeader, "read_leader"}, {Path::kReadFollower, "read_follower"}};
 constexpr int kTries = 3;
 
 bool Reads(const Cell& cell) { return cell.path == Path::kReadLeader || cell.path == Path::kReadFollower; }
@@ -43,6 +40,8 @@ absl::StatusOr<LoadResult> RunLoad(const Cell& cell, const RunningCluster& runni
       return RunLoadInMember(load, leader_port);
     case Path::kEngine:
       return RunClientLoad(load, leader_port);
+    case Path::kClient:
+      return RunWriteLoad(load, running.cluster->endpoint(running.leader));
     case Path::kGrpcUnary:
       return RunGrpcLoad(load, running.cluster->endpoint(running.leader), ProposalMode::kUnary, false);
     case Path::kGrpcStream:

@@ -18,6 +18,7 @@ enum class Path {
   kInProcess,       // threads of the leader's process that wait
   kInProcessAsync,  // threads of the leader's process that don't
   kEngine,          // clients of the leader over the plain socket
+  kClient,          // Write of one ProposalClient at the leader
   kGrpcUnary,       // clients of the leader over gRPC, a unary call each
   kGrpcStream,      // clients of the leader over gRPC, on one stream
   kGrpcEcho,        // as kGrpcUnary, but answered at once: what gRPC alone allows and costs

@@ -9,6 +9,7 @@
 #include "process_load.h"
 #include "quorate/transport_adapters.h"
 #include "recorder.h"
+#include "support/grpc_only_client.h"
 
 namespace quorate::bench {
 
@@ -19,11 +20,10 @@ absl::StatusOr<LoadResult> RunGrpcLoad(const LoadSpec& spec, const Endpoint& ser
   options.mode = mode;
   options.forwarding = forwarding;
   options.window = std::max(options.window, static_cast<size_t>(spec.callers));
-  absl::StatusOr<std::unique_ptr<ProposalClient>> client = ProposalClient::Create(std::move(options));
-  if (!client.ok()) return client.status();
+  const std::unique_ptr<ProposalClient> client = NewGrpcOnlyClient(std::move(options));
   ProposeOptions propose;
   propose.timeout = kCallTimeout;
-  const Caller caller = [raw = client->get(), propose](const host::Command& command, CallDone done) {
+  const Caller caller = [raw = client.get(), propose](const host::Command& command, CallDone done) {
     std::string record;
     host::AppendCommand(command, &record);
     raw->Propose(std::move(record), propose,
@@ -34,6 +34,19 @@ absl::StatusOr<LoadResult> RunGrpcLoad(const LoadSpec& spec, const Endpoint& ser
   LoadResult result = RunAsyncLoad(spec, recorder.Recording(caller));
   result.history = recorder.TakeHistory();
   return result;
+}
+
+absl::StatusOr<LoadResult> RunWriteLoad(const LoadSpec& spec, const Endpoint& server) {
+  ProposalClientOptions options{.servers = {server}};
+  options.window = std::max(options.window, static_cast<size_t>(spec.callers));
+  absl::StatusOr<std::unique_ptr<ProposalClient>> client = ProposalClient::Create(std::move(options));
+  if (!client.ok()) return client.status();
+  return RunAsyncLoad(spec, [raw = client->get()](const host::Command& command, CallDone done) {
+    std::string record;
+    host::AppendCommand(command, &record);
+    raw->Write(std::move(record), {.timeout = kCallTimeout},
+               [done = std::move(done)](const absl::StatusOr<std::string>& written) { done(written.status()); });
+  });
 }
 
 LoadResult RunEchoLoad(const LoadSpec& spec, const Endpoint& server) {

@@ -14,6 +14,9 @@ absl::StatusOr<LoadResult> RunGrpcLoad(const LoadSpec& spec, const Endpoint& ser
 // The same calls with the same bytes, each answered by the server's gRPC thread at once (host::kEchoMethod). Blocks.
 LoadResult RunEchoLoad(const LoadSpec& spec, const Endpoint& server);
 
+// The same calls as Write of a default client, which speaks the TCP protocol. It records no history.
+absl::StatusOr<LoadResult> RunWriteLoad(const LoadSpec& spec, const Endpoint& server);
+
 }  // namespace quorate::bench
 
 #endif  // QUORATE_BENCH_COMMIT_GRPC_LOAD_H_

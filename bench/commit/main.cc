@@ -74,7 +74,7 @@ absl::StatusOr<std::vector<Cell>> MakeCells(const Flags& flags) {
   }
   const bool all = paths.empty();
   if (all) {
-    paths = {Path::kInProcess,  Path::kInProcessAsync, Path::kEngine,     Path::kGrpcUnary,
+    paths = {Path::kInProcess,  Path::kInProcessAsync, Path::kEngine,     Path::kClient,      Path::kGrpcUnary,
              Path::kGrpcStream, Path::kForward,        Path::kReadLeader, Path::kReadFollower};
   }
   std::vector<int> callers = flags.callers;
@@ -249,7 +249,8 @@ int Main(int argc, char** argv) {
   testing::FlagParser parser("Measures commits: latency, throughput, and what they cost");
   parser
       .Add("--path", &flags.paths,
-           "in_process, in_process_async, engine, grpc_unary, grpc_stream, grpc_echo (no commit, only the calls), "
+           "in_process, in_process_async, engine, client, grpc_unary, grpc_stream, grpc_echo (no commit, only the "
+           "calls), "
            "forward, read_leader, read_follower; default: all but the echo")
       .WithCommas();
   parser.Add("--callers", &flags.callers, "calls under way in closed loops").WithCommas().Range(1, 16'000);

@@ -240,7 +240,7 @@ Contender QuorateGrpcContender(const std::string& programs, ProposalMode mode) {
   Contender grpc = QuorateContender(programs);
   const bool unary = mode == ProposalMode::kUnary;
   grpc.name = unary ? "quorate_unary" : "quorate_stream";
-  grpc.title = unary ? "quorate gRPC unary" : "quorate gRPC stream";
+  grpc.title = unary ? "quorate gRPC unary" : "quorate ProposalClient";
   grpc.commits_only = true;
   const std::string program = FirstExisting({programs + "/bench/host/register_host"});
   grpc.make = [program, mode](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
