@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
 #include "base/voter_check.h"
+#include "net/resolver.h"
 #include "net/tls_context.h"
 #include "quorate/cluster_name.h"
 #include "quorate/proposal_client.h"
@@ -26,6 +27,10 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> ConnectToQuorum(const ProposalCl
   const absl::StatusOr<service::ClientLinks> links = service::SocketLinks(
       net::IoThread::Start("quorate-rpc"), {.connect_timeout = options.connect_timeout, .tls = options.tls}, grpc);
   if (!links.ok()) return links.status();
+  // A client dials most members only at a failover. With their addresses at hand, it needs no name server then.
+  for (const Endpoint& server : options.servers) {
+    if (!net::Names::IsAddress(server.host)) net::Names::System()->Resolve(nullptr, server.host, [](const auto&) {});
+  }
   return service::NewQuorumClient(options, *links);
 }
 
