@@ -137,6 +137,20 @@ TEST_CASE("A client doesn't fall back because a server was full, stopping or sta
   CHECK(member.over_grpc == 0);
 }
 
+TEST_CASE("A full port refuses a stream, and takes it over TCP once it has room") {
+  EchoMember member(1, {.connections_max = 1});
+  const auto first = ProposalClient::Create({.servers = {member.endpoint()}}).value();
+  CheckEcho(*first);
+  const auto second = ProposalClient::Create({.servers = {member.endpoint()}}).value();
+  Answers<Proposed> answers;
+  second->Propose("hello", kUnhurried, answers.Next());
+  REQUIRE(testing::WaitUntil([&] { return second->counters().retries > 1; }, absl::Minutes(1)));
+  CHECK(member.service->counters().streams == 1);
+  first->Close();
+  CHECK(answers.Wait().at(0).ok());
+  CHECK(member.over_grpc == 0);
+}
+
 TEST_CASE("A client doesn't fall back because a server was frozen") {
   std::atomic<int> to_hold = 2;
   EchoMember member(1);
