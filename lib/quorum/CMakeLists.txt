@@ -11,7 +11,7 @@ quorate_room(quorum
           overload/window.cc tenancy/host_intake.cc tenancy/host_turns.cc calls/any_member.cc comparison/comparisons.cc
           health/lag_notes.cc calls/leader_calls.cc comparison/replica_comparison.cc side_link.cc calls/voter_clocks.cc
           membership/voter_plan.cc membership/wanted_voters.cc calls/write_session.cc calls/writes.cc calls/refusals.cc
-          versions/database_settings.cc
+          versions/database_settings.cc calls/write_inbox.cc health/description.cc
           versions/state_versions.cc versions/voter_programs.cc snapshots/checkpoint_offer.cc
           snapshots/checkpoint_stream.cc state_on_disk/database.cc state_on_disk/database_note.cc
           apply/completions.cc calls/record_timer.cc apply/inline_executor.cc state_on_disk/note_budget.cc

@@ -15,6 +15,7 @@
 #include "quorum/disk/directory_watch.h"
 #include "quorum/engine_context.h"
 #include "quorum/guarded.h"
+#include "quorum/health/description.h"
 #include "quorum/health/observed_problems.h"
 #include "quorum/membership/own_endpoints.h"
 #include "quorum/recover.h"
@@ -23,85 +24,6 @@
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
-
-// The quorum as this node sees it, for QuorumNode::Describe.
-//
-// On the strand.
-
-QuorumDescription DescribeQuorum(const EngineContext& context, const CommitFeed& feed);
-
-namespace {
-
-void DescribeReplicas(const EngineContext& context, QuorumDescription* out) {
-  const Instant now = context.Now();
-  const absl::Time wall = context.dependencies.clock->WallNow();
-  auto to_wall = [&](const std::optional<Instant>& when) {
-    return when.has_value() ? wall - (now - *when) : absl::InfinitePast();
-  };
-  for (const Voter& voter : context.core->voters()) {
-    out->voters.push_back({voter.key, kNoOffset, absl::InfinitePast(), absl::InfinitePast(), voter.endpoints});
-  }
-  if (context.core->role() == ReplicaRole::kLeader) {  // the leader's own row is always current
-    for (ReplicaStatus& voter : out->voters) {
-      if (voter.key.Matches(context.options.self)) {
-        voter = {voter.key, out->log_end, wall, wall, std::move(voter.endpoints)};
-      }
-    }
-  }
-  for (const raft::ReplicaProgress& progress : context.core->Progress()) {
-    ReplicaStatus status{
-        progress.key, progress.durable_end, to_wall(progress.last_fetch), to_wall(progress.last_caught_up), {}};
-    if (progress.asleep) status.last_fetch = status.last_caught_up = wall;
-    auto voter = std::find_if(out->voters.begin(), out->voters.end(),
-                              [&](const ReplicaStatus& known) { return known.key.Matches(progress.key); });
-    if (voter == out->voters.end()) {
-      out->observers.push_back(status);
-    } else {
-      std::vector<Endpoint> endpoints = std::move(voter->endpoints);
-      *voter = status;
-      voter->endpoints = std::move(endpoints);
-    }
-  }
-}
-
-}  // namespace
-
-QuorumDescription DescribeQuorum(const EngineContext& context, const CommitFeed& feed) {
-  QuorumDescription out;
-  out.cluster_id = context.options.cluster_id;
-  out.self = context.options.self;
-  out.fault = context.fault;
-  out.damage = context.damage.empty() ? context.snapshot_damage : context.damage;
-  if (!context.fault.ok()) out.role = ReplicaRole::kHalted;
-  if (context.core == nullptr) return out;
-  out.role = context.fault.ok() ? context.core->role() : ReplicaRole::kHalted;
-  out.is_voter = context.core->is_voter();
-  out.epoch = context.core->epoch();
-  const LeaderInfo leader = context.core->leader();
-  out.leader = leader.id;
-  out.leader_endpoint = DefaultEndpoint(leader);
-  out.silence_timeout = context.core->silence_timeout();
-  out.log_start = context.core->log_start().end;
-  out.log_end = context.core->log_end().end;
-  out.log_epoch = context.core->log_end().epoch;
-  out.durable_end = context.core->durable_end();
-  out.high_watermark = context.core->high_watermark();
-  out.applied_end = feed.applied_end();
-  out.snapshot = context.core->snapshot();
-  out.voter_change = context.core->voter_change();
-  const std::optional<Instant> disk_since = context.core->disk_waits_since();
-  if (disk_since.has_value() && context.fault.ok()) out.disk_age = context.Now() - *disk_since;
-  if (context.fault.ok()) out.apply_age = feed.ApplyAge();
-  out.apply_stalled = feed.apply_stalled();
-  out.asleep = context.fault.ok() && context.core->asleep();
-  if (const std::vector<Voter>* committed = context.core->committed_voters()) out.committed_voters = *committed;
-  raft::HistoryStatus history = context.core->history();
-  out.history = history.id;
-  out.history_conflict = std::move(history.conflict);
-  out.not_ready = std::move(history.not_ready);
-  DescribeReplicas(context, &out);
-  return out;
-}
 
 Engine::Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSink* sink)
     : context_(
@@ -353,9 +275,10 @@ void Engine::Propose(Proposal proposal, ProposalDone done) {
   });
 }
 
-void Engine::Write(Proposal proposal, ProposalDone done) {
-  context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
-    any_member_.Write(std::move(proposal), std::move(done));
+void Engine::Write(CalledWrite&& write) {
+  if (!any_member_.inbox().Put(std::move(write))) return;
+  context_.strand.Enter([this] {
+    any_member_.TakeWrites();
     SkipFlushIfOnlyQueued();
   });
 }
@@ -366,6 +289,13 @@ void Engine::SkipFlushIfOnlyQueued() {
   if (calls_.proposals().has_queued() ? !calls_.AwaitsLog() : !any_member_.has_writes()) return;
   if (timer_armed_for_ <= std::min(calls_.NextDeadline(), any_member_.NextDeadline()) && !HaltIfBroken())
     context_.strand.SkipFlush();
+}
+
+// Likewise, the writes that would only wait for that event stay in the inbox. The timer takes them at the latest.
+void Engine::LetWritesWait() {
+  const bool may_wait = context_.tenancy == nullptr && !context_.stopping && any_member_.WouldWritesWait();
+  if (any_member_.inbox().PromiseTake(may_wait ? timer_armed_for_ : Instant::Infinite()))
+    context_.strand.Run([this] { any_member_.TakeWrites(); });
 }
 
 void Engine::ReadBarrier(absl::Duration timeout, ReadDone done) {
@@ -513,6 +443,8 @@ void Engine::Flush() {
   if (context_.tenancy != nullptr && context_.core->asleep()) context_.core->Tick(Now());  // its time stands still
   do {
     if (context_.stopped) return;
+    any_member_.TakeWrites();
+    calls_.NoteProgress();
     if (feed_.apply_stalled()) feed_.WatchApply();            // the timer finds the beginning of a stall
     if (any_member_.IsWriteDue()) any_member_.AfterEvents();  // so that the writes join this batch
     calls_.AskForReads();
@@ -523,7 +455,7 @@ void Engine::Flush() {
     level_gate_.AfterEvents();
     healer_.AfterEvents();
     calls_.ExpireCalls();
-    feed_.FeedSink();
+    feed_.FeedSink(/*is_awaited=*/any_member_.has_writes());
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
     calls_.admission().AfterEvents(feed_.reached());
     UpdateLeadership();
@@ -540,6 +472,7 @@ void Engine::Flush() {
   } while (calls_.IsBatchDue() && !context_.stopped);
   HaltIfBroken();
   if (!context_.stopped) ArmTimer();
+  LetWritesWait();
   if (context_.tenancy != nullptr) ReportToHost();
 }
 
@@ -664,7 +597,7 @@ void Engine::ArmTimer() {
   Instant next = context_.core->NextDeadline();
   if (context_.tenancy != nullptr && next < timer_armed_for_) next = context_.tenancy->Stretch(Now(), next);
   next = std::min({next, calls_.NextDeadline(), snapshot_schedule_.NextDeadline(snapshot_driver_.MayBegin()),
-                   feed_.ApplyStallDeadline(), any_member_.NextDeadline()});
+                   feed_.NextDeadline(), any_member_.NextDeadline()});
   if (context_.stopping && !context_.stopped) next = std::min(next, resigned_ ? shutdown_deadline_ : drain_deadline_);
   // An armed timer that is early enough stays: it costs one needless look, re-arming costs a lock each event.
   if (next.is_infinite() || timer_armed_for_ <= next) return;

@@ -74,7 +74,8 @@ class Engine final {
   void RunOnStrand(Task task) { context_.strand.Run(std::move(task)); }
   void RunOnStrandAndWait(absl::AnyInvocable<void()> task) { context_.strand.RunAndWait(std::move(task)); }
   void Propose(Proposal proposal, ProposalDone done);
-  void Write(Proposal proposal, ProposalDone done);
+  // The write ends at the taker that AnyMember::Enable has set.
+  void Write(CalledWrite&& write);
   void ReadBarrier(absl::Duration timeout, ReadDone done);
   void ChangeVoters(VoterChange change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
@@ -115,6 +116,8 @@ class Engine final {
   void SetOwner(QuorumOwner owner) { context_.owner = owner; }
   // Before Start: see inline_executor.h.
   void ApplyInline() { context_.applies_inline = true; }
+  // Before Start: see CommitFeed::SpareWakeUps.
+  void SpareWakeUps() { feed_.SpareWakeUps(); }
 
   // ---- For a QuorumHost [any] ------------------------------------------------------------------------
   // Before Start. `tenancy` outlives the engine.
@@ -207,6 +210,7 @@ class Engine final {
   void UpdateLeadership();
   void ReportToHost();
   void SkipFlushIfOnlyQueued();
+  void LetWritesWait();
   void ArmTimer();
   void OnTimer();
 

@@ -49,6 +49,38 @@ std::unique_ptr<Executor> MakeApplyThread(const QuorumDependencies& dependencies
 
 }  // namespace
 
+// Writes that have ended together. Their callbacks count as one call of the host's code.
+class HostNode::EndedWrites final : public Completions::Group {
+ public:
+  EndedWrites(HostNode* node, std::vector<EndedWrite> writes)
+      : Group(writes.size()), node_(node), writes_(std::move(writes)) {
+    for (EndedWrite& ended : writes_) node_->MarkIfFinal(&ended.result);
+  }
+
+  void RunRest() override {
+    // An exception ends one call, and the rest get another.
+    for (bool has_rest = true; has_rest;) {
+      node_->CallHost(kWhat, [&] {
+        while (const std::optional<size_t> index = Claim())
+          std::exchange(writes_[*index].write.done, nullptr)(std::move(writes_[*index].result));
+        has_rest = false;
+      });
+    }
+  }
+
+  std::pair<Instant, Completions::Completion> Detach(size_t index) override {
+    auto& [write, result] = writes_[index];
+    return {write.deadline,
+            node_->CompletionOf(kWhat, write.deadline, Outcome::kUnknown, std::move(write.done), std::move(result))};
+  }
+
+ private:
+  static constexpr absl::string_view kWhat = "a write's completion";
+
+  HostNode* const node_;
+  std::vector<EndedWrite> writes_;
+};
+
 HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenancy* tenancy)
     : state_machine_(dependencies.state_machine),
       log_sink_(dependencies.log_sink),
@@ -94,11 +126,14 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
   }
   engine_ = std::make_unique<Engine>(std::move(options), std::move(dependencies), static_cast<CommitSink*>(this));
   engine_->level_gate().Enable();
-  engine_->any_member().Enable();
+  engine_->any_member().Enable([this](std::vector<EndedWrite> writes) {
+    completions_.Post(std::make_shared<EndedWrites>(this, std::move(writes)));
+  });
   engine_->any_member().record_timer().AskBy(
       [this] { apply_->Post([this] { AskForScheduledRecord(/*is_awaited=*/true); }); });
   if (scales) engine_->ScaleSnapshotsWithState();
   if (inline_ != nullptr) engine_->ApplyInline();
+  if (inline_ == nullptr && tenancy == nullptr) engine_->SpareWakeUps();
   if (tenancy != nullptr) engine_->MoveInto(tenancy);
 }
 
@@ -199,33 +234,46 @@ void HostNode::ProbeDatabaseLater() {
   });
 }
 
+// A timeout that is refused leaves nothing to wait for.
+Instant HostNode::DeadlineOf(absl::Duration timeout) const {
+  const bool waits = timeout > absl::ZeroDuration() && timeout != absl::InfiniteDuration();
+  return waits ? clock_->Now() + timeout : clock_->Now();
+}
+
+// Another member's kShuttingDown never ends a call. Before Start, this node's own says that it is too early.
+template <typename Result>
+void HostNode::MarkIfFinal(Result* result) const {
+  if (!result->ok() && ReasonOf(StatusOf(*result)) == Reason::kShuttingDown &&
+      (has_started_ || stop_applying_at_ != INT64_MAX))
+    *result = FinalHere(StatusOf(*result));
+}
+
+template <typename Result>
+Completions::Completion HostNode::CompletionOf(absl::string_view what, Instant deadline, Outcome unheard,
+                                               absl::AnyInvocable<void(Result) &&> done, Result result) {
+  return [this, what, deadline, unheard, done = std::move(done), result = std::move(result)](bool late) mutable {
+    if (late && StatusOf(result).ok()) {
+      result = clock_->Now() < deadline
+                   ? MakeError(Reason::kOverloaded, unheard, "too many reads wait for the state machine of this node")
+                   : MakeError(Reason::kDeadlineExceeded, unheard,
+                               "the call's deadline passed while the state machine of this node was stuck");
+    }
+    CallHost(what, [&] { std::exchange(done, nullptr)(std::move(result)); });
+  };
+}
+
 template <typename Result>
 absl::AnyInvocable<void(Result) &&> HostNode::Completing(absl::string_view what, absl::Duration timeout,
                                                          Outcome unheard, absl::AnyInvocable<void(Result) &&> done,
                                                          bool is_read) {
   if (!done) return [](const Result&) {};
-  // A timeout that is refused leaves nothing to wait for.
-  const bool waits = timeout > absl::ZeroDuration() && timeout != absl::InfiniteDuration();
-  const Instant deadline = waits ? clock_->Now() + timeout : clock_->Now();
+  const Instant deadline = DeadlineOf(timeout);
   // The last tenth of a read's time is for its query, and for the answer's way.
-  Instant refuse_at = is_read && waits ? deadline + -(timeout / 10) : Instant::Infinite();
+  const Instant refuse_at = is_read ? deadline + -(timeout / 10) : Instant::Infinite();
   return [this, what, deadline, refuse_at, unheard, done = std::move(done)](Result result) mutable {
-    // Another member's kShuttingDown never ends a call. Before Start, this node's own says that it is too early.
-    if (!result.ok() && ReasonOf(StatusOf(result)) == Reason::kShuttingDown &&
-        (has_started_ || stop_applying_at_ != INT64_MAX))
-      result = FinalHere(StatusOf(result));
-    if (!result.ok()) refuse_at = Instant::Infinite();
-    auto complete = [this, what, deadline, unheard, done = std::move(done),
-                     result = std::move(result)](bool late) mutable {
-      if (late && StatusOf(result).ok()) {
-        result = clock_->Now() < deadline
-                     ? MakeError(Reason::kOverloaded, unheard, "too many reads wait for the state machine of this node")
-                     : MakeError(Reason::kDeadlineExceeded, unheard,
-                                 "the call's deadline passed while the state machine of this node was stuck");
-      }
-      CallHost(what, [&] { std::exchange(done, nullptr)(std::move(result)); });
-    };
-    completions_.Post(deadline, std::move(complete), refuse_at);
+    MarkIfFinal(&result);
+    const Instant refused_at = result.ok() ? refuse_at : Instant::Infinite();
+    completions_.Post(deadline, CompletionOf(what, deadline, unheard, std::move(done), std::move(result)), refused_at);
   };
 }
 
@@ -236,8 +284,9 @@ void HostNode::Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr
 }
 
 void HostNode::Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) {
-  const absl::Duration timeout = proposal.timeout;
-  engine_->Write(std::move(proposal), Completing("a write's completion", timeout, Outcome::kUnknown, std::move(done)));
+  if (!done) done = [](const absl::StatusOr<Proposed>&) {};
+  const Instant deadline = DeadlineOf(proposal.timeout);
+  engine_->Write({std::move(proposal), deadline, std::move(done)});
 }
 
 void HostNode::SetVoters(std::vector<Voter> voters, VoterChangeOptions options,

@@ -100,6 +100,8 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   // The chunks that arrive while the apply thread is busy. They are applied together.
   using ChunkGroup = std::vector<CommittedChunk>;
 
+  class EndedWrites;
+
   // CommitSink, on the strand but for the first three.
   absl::StatusOr<std::optional<Offset>> OpenState() override;
   absl::StatusOr<StartingState> Resume(const RecoveredStores& stores) override;
@@ -166,6 +168,13 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   template <typename Result>
   absl::AnyInvocable<void(Result) &&> Completing(absl::string_view what, absl::Duration timeout, Outcome unheard,
                                                  absl::AnyInvocable<void(Result) &&> done, bool is_read = false);
+  // The part of it that waits in the queue.
+  template <typename Result>
+  Completions::Completion CompletionOf(absl::string_view what, Instant deadline, Outcome unheard,
+                                       absl::AnyInvocable<void(Result) &&> done, Result result);
+  template <typename Result>
+  void MarkIfFinal(Result* result) const;
+  [[nodiscard]] Instant DeadlineOf(absl::Duration timeout) const;
 
   StateMachine* const state_machine_;
   LeadershipWatchers watchers_;

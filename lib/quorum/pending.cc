@@ -97,7 +97,7 @@ void PendingProposals::RefuseHeld(Instant until, size_t most, const absl::Status
 }
 
 void PendingProposals::AddAppended(ProposalWaiterPtr waiter) {
-  waiter->records = std::vector<std::string>();  // and their memory
+  waiter->FreeRecords();
   appended_.push_back(std::move(waiter));
 }
 
@@ -183,7 +183,7 @@ void PendingProposals::LeaveQueue(ProposalWaiter& waiter) {
   // first: to look for it would cost what all others do together.
   waiter.left = true;
   held_.erase(KeyOfHeld(waiter));
-  waiter.records = {};
+  waiter.FreeRecords();
   queued_bytes_ -= waiter.bytes;
   queued_records_ -= static_cast<int64_t>(waiter.record_count);
   total_bytes_ -= waiter.bytes;

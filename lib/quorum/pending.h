@@ -31,6 +31,8 @@ using ProposalDone = absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&>;
 
 struct ProposalWaiter {
   std::vector<std::string> records;  // emptied when they were appended
+  // A session's records, with their prefixes. `records` then has only the buffer in which they lie.
+  std::vector<absl::string_view> packed;
   size_t record_count = 0;
   size_t bytes = 0;  // of the records
   Instant proposed_at;
@@ -48,6 +50,10 @@ struct ProposalWaiter {
 
   // Runs `done` unless it ran before. True if it ran now. [any]
   bool Complete(absl::StatusOr<Proposed> result);
+  void FreeRecords() {
+    records = std::vector<std::string>();
+    packed = std::vector<absl::string_view>();
+  }
 
  private:
   std::atomic<bool> completed_{false};

@@ -10,6 +10,6 @@ quorate_test(quorum
           snapshot_worker_test.cc start_test.cc strand_test.cc threads_test.cc transfer_test.cc waiting_calls_test.cc
           guards_test.cc lost_voters_test.cc sessions_test.cc repair_test.cc applying_test.cc write_session_test.cc
           database_test.cc disk_state_machine_cast_test.cc overload_test.cc bound_writes_test.cc
-          scheduled_records_test.cc
+          scheduled_records_test.cc busy_writes_test.cc
           deferred_answers_test.cc reader_pool_test.cc
   DEPENDS quorate::quorum quorate::testing)

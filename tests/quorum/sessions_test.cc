@@ -88,8 +88,9 @@ TEST_CASE("No session opens until every voter has reported that it supports sess
 TEST_CASE("Session records have a fixed encoding, and older releases report them as an unsupported version",
           "[quorum]") {
   using namespace std::string_literals;
-  std::vector<std::string> records = {"a", "b"};
-  AddSessionPrefixes(ProposalId{{Epoch(1), Offset(2)}, 4, 3}, absl::MakeSpan(records));
+  std::string buffer;
+  const auto packed = PackSessionRecords(ProposalId{{Epoch(1), Offset(2)}, 4, 3}, {"a", "b"}, &buffer);
+  const std::vector<std::string> records(packed.begin(), packed.end());
   CHECK(records[0] == "\0\0e\0\1\0\0\0\2\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0\2\0\0\0a"s);
   CHECK(records[1] == "\0\0d\0b"s);
   CHECK(EncodeOpenSession(5) == "\0\0f\0\5\0\0\0"s);

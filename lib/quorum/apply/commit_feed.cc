@@ -14,6 +14,10 @@ namespace {
 
 constexpr size_t kChunkBytes = 1u << 20;
 constexpr size_t kSnapshotReaderBytes = 256u << 10;  // what an open snapshot reads ahead
+// A follower's sink rests this long after a chunk, or until so many records wait.
+constexpr absl::Duration kSinkRest = absl::Milliseconds(4);
+constexpr int64_t kRestingRecordsMax = 256;
+constexpr uint64_t kTailStepBytes = 256u << 10;
 
 }  // namespace
 
@@ -29,7 +33,20 @@ void CommitFeed::EndReplay() {
   context_.turns.End(Work::kReplay);
 }
 
-void CommitFeed::FeedSink() {
+// Uncommitted records show that the row goes on. At its end the leader announces the last commit, and nothing rests.
+bool CommitFeed::MayRest() const {
+  const raft::Core& core = *context_.core;
+  if (core.role() != ReplicaRole::kFollower || context_.stopping) return false;
+  const Offset committed = core.high_watermark();
+  return handed_out_ < committed && committed < core.log_end().end && committed - handed_out_ < kRestingRecordsMax &&
+         calls_.reads().NextDeadline().is_infinite() && context_.Now() < handed_out_at_ + kSinkRest;
+}
+
+void CommitFeed::FeedSink(bool is_awaited) {
+  const bool rests = spares_wake_ups_ && !is_awaited && !replays_ && MayRest();
+  // The next message ends a rest. A timer that came as early would be set anew for each chunk.
+  rest_ends_at_ = rests ? handed_out_at_ + 2 * kSinkRest : Instant::Infinite();
+  if (rests) return;
   if (replays_ && !reading_committed_ && chunks_in_flight_ == 0) EndReplay();
   while (context_.fault.ok() && chunks_in_flight_ < kChunksInFlight && !reading_committed_ && !loading_ &&
          handed_out_ < context_.core->high_watermark() && context_.core->high_watermark() != high_watermark_in_batch_) {
@@ -43,6 +60,24 @@ void CommitFeed::FeedSink() {
     HandOut(std::move(batches), context_.core->high_watermark());
   }
   if (!replays_) EndReplay();
+  if (handed_out_bytes_ >= bytes_at_trim_ + kTailStepBytes) TrimTail();
+}
+
+// The tail cache keeps what a fetching replica lacks, and one step more, which a new leader would need for the others.
+// A size that somebody chose is kept to the letter. A sole voter keeps it too, as its only copy for a repair. A host
+// trims its groups' tails itself.
+void CommitFeed::TrimTail() {
+  static const size_t default_bytes = QuorumOptions().tail_cache_bytes;
+  bytes_at_trim_ = handed_out_bytes_;
+  Offset end = std::min(std::exchange(handed_out_at_trim_, handed_out_), handed_out_);
+  raft::Core& core = *context_.core;
+  if (context_.options.tail_cache_bytes != default_bytes || core.voters().size() < 2 || context_.tenancy != nullptr)
+    return;
+  const Instant fetched_since = context_.Now() + -context_.options.timeouts.fetch;
+  for (const raft::ReplicaProgress& replica : core.Progress()) {
+    if (replica.last_fetch > fetched_since) end = std::min(end, replica.durable_end);
+  }
+  core.TrimTail(end);
 }
 
 void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
@@ -80,6 +115,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
     }
   }
   handed_out_ = chunk.end();
+  handed_out_at_ = now;
   if (!Applying() && !reads_lag_) apply_moved_at_ = now;
   ++chunks_in_flight_;
   context_.sink->Commit(std::move(chunk));

@@ -27,7 +27,11 @@ class CommitFeed {
   CommitFeed(EngineContext& context, SnapshotSchedule& snapshot_schedule, Calls& calls)
       : context_(context), snapshot_schedule_(snapshot_schedule), calls_(calls) {}
 
-  void FeedSink();
+  // For a sink that wakes a thread for each chunk. In a row of small commits, a follower then passes several at once.
+  void SpareWakeUps() { spares_wake_ups_ = true; }
+  // `is_awaited`: a write at this member waits for the state machine.
+  void FeedSink(bool is_awaited);
+  [[nodiscard]] Instant NextDeadline() const { return std::min(ApplyStallDeadline(), rest_ends_at_); }
   void Applied(Offset end);
   // The sink has finished a part of its work, such as one file of a checkpoint.
   void Progressed() { apply_moved_at_ = context_.Now(); }
@@ -41,7 +45,6 @@ class CommitFeed {
     return (reads_lag_ || calls_.validator().lags()) && !Applying() ? std::max(reached() - 1, Offset(0)) : reached();
   }
   [[nodiscard]] absl::Duration ApplyAge() const;
-  [[nodiscard]] Instant ApplyStallDeadline() const;
   void WatchApply();
   void Install(LogPosition snapshot);
   void Loaded(LogPosition position);
@@ -61,6 +64,9 @@ class CommitFeed {
   static constexpr int kChunksInFlight = 4;
 
   [[nodiscard]] bool SinkWorks() const;
+  [[nodiscard]] Instant ApplyStallDeadline() const;
+  [[nodiscard]] bool MayRest() const;
+  void TrimTail();
   [[nodiscard]] bool IsRationed() const;
   void EndReplay();
   // Passes on the batches that end at or below `committed`, which is the high watermark at the time of the read.
@@ -94,6 +100,13 @@ class CommitFeed {
   bool loading_ = false;          // the sink is loading a snapshot
   bool loads_checkpoint_ = false;
   std::optional<LogPosition> load_;  // the snapshot to load next
+
+  bool spares_wake_ups_ = false;
+  Instant handed_out_at_;
+  Instant rest_ends_at_ = Instant::Infinite();
+  // The values of handed_out_ and handed_out_bytes_ at the last TrimTail.
+  Offset handed_out_at_trim_;
+  uint64_t bytes_at_trim_ = 0;
 };
 
 }  // namespace quorate::quorum

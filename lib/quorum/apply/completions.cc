@@ -12,17 +12,46 @@ constexpr absl::Duration kReadSlice = absl::Milliseconds(20);
 
 void Completions::Post(Instant deadline, Completion completion, Instant refuse_at) {
   std::lock_guard<std::mutex> lock(mutex_);
-  queue_.push_back({deadline, std::move(completion), refuse_at});
-  if (stalled_) {
-    Index(first_ + queue_.size() - 1);
-    ArmRelief();
+  Add({deadline, std::move(completion), refuse_at});
+  PostTurn();
+}
+
+void Completions::Post(std::shared_ptr<Group> group) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  stalled_ ? AddSingly(*group) : Add({Instant::Infinite(), nullptr, Instant::Infinite(), std::move(group)});
+  PostTurn();
+}
+
+void Completions::Add(Waiting waiting) {
+  queue_.push_back(std::move(waiting));
+  if (!stalled_) return;
+  Index(first_ + queue_.size() - 1);
+  ArmRelief();
+}
+
+void Completions::AddSingly(Group& group) {
+  while (const std::optional<size_t> index = group.Claim()) {
+    auto [deadline, completion] = group.Detach(*index);
+    Add({deadline, std::move(completion)});
   }
+}
+
+void Completions::PostTurn() {
   if (reads_resume_ || std::exchange(turn_posted_, true)) return;
   apply_->Post([this] { RunPosted(); });
 }
 
+bool Completions::SplitGroups() {
+  if (std::ranges::none_of(queue_, [](const Waiting& waiting) { return waiting.group != nullptr; })) return false;
+  for (Waiting& waiting : std::exchange(queue_, {}))
+    waiting.group != nullptr ? AddSingly(*waiting.group) : Add(std::move(waiting));
+  return true;
+}
+
 void Completions::ApplyStalled(bool stalled) {
   std::lock_guard<std::mutex> lock(mutex_);
+  // The turn that is stuck has counted a group as one.
+  if (stalled && SplitGroups()) PostTurn();
   if (std::exchange(stalled_, stalled) == stalled) return;
   by_deadline_.clear();
   if (!stalled) return;
@@ -84,6 +113,15 @@ void Completions::RunPosted(bool reads_yield) {
       // The reads get as much time as the work that has passed them, so Apply can't starve them either.
       if (slice_end.is_infinite()) slice_end = now + std::max(kReadSlice, now - reads_yielded_at_.value_or(now));
     }
+    if (const std::shared_ptr<Group> group = queue_.front().group) {
+      lock.unlock();
+      group->RunRest();
+      lock.lock();
+      if (queue_.empty() || queue_.front().group != group) continue;
+      queue_.pop_front();
+      ++first_;
+      continue;
+    }
     Waiting next = std::move(queue_.front());
     queue_.pop_front();
     if (stalled_) by_deadline_.erase({next.deadline, first_});
@@ -107,6 +145,7 @@ void Completions::OvertakeReads(std::unique_lock<std::mutex>& lock) {
   // One slow read is no overload.
   const bool may_refuse = std::exchange(reads_yielded_at_, now).has_value();
   bool has_refused = false;
+  SplitGroups();
   for (size_t i = 0, count = queue_.size(); !stalled_ && i < std::min(count, queue_.size()); ++i) {
     if (!queue_[i].run) continue;
     const bool refuses = may_refuse && queue_[i].refuse_at <= now;
@@ -128,6 +167,7 @@ void Completions::OvertakeReads(std::unique_lock<std::mutex>& lock) {
 void Completions::RunLate() {
   std::unique_lock<std::mutex> lock(mutex_);
   const Instant now = clock_->Now();
+  SplitGroups();
   // While the apply thread counts as stuck, the relief does this work, and rearranges the queue.
   for (size_t i = 0, count = queue_.size(); !stalled_ && i < std::min(count, queue_.size()); ++i) {
     if (queue_[i].run && queue_[i].deadline <= now) RunAt(i, /*late=*/true, lock);

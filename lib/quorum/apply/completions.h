@@ -19,6 +19,7 @@
 #ifndef QUORATE_QUORUM_APPLY_COMPLETIONS_H_
 #define QUORATE_QUORUM_APPLY_COMPLETIONS_H_
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -39,6 +40,28 @@ class Completions {
   // said that went well.
   using Completion = absl::AnyInvocable<void(bool late) &&>;
 
+  // Completions that share one place in the queue, which saves each its own locks and allocations. If their deadlines
+  // begin to matter, the queue takes the group apart, even while one of its callbacks is stuck.
+  class Group {
+   public:
+    explicit Group(size_t size) : size_(size) {}
+    virtual ~Group() = default;
+    // Runs those that it can still claim, as not late.
+    virtual void RunRest() = 0;
+    // Returns a claimed one with its deadline. It must not run the application's code.
+    virtual std::pair<Instant, Completion> Detach(size_t index) = 0;
+
+    // Returns each index once, in order, to whichever thread asks.
+    std::optional<size_t> Claim() {
+      const size_t index = next_.fetch_add(1, std::memory_order_relaxed);
+      return index < size_ ? std::optional(index) : std::nullopt;
+    }
+
+   private:
+    const size_t size_;
+    std::atomic<size_t> next_{0};
+  };
+
   // `apply` outlives this object, or runs nothing any more. `on_overload` hears there when the refusals begin and end.
   Completions(
       Executor* apply, ExecutorFactory* executors, Clock* clock, std::function<void(bool)> on_overload = [](bool) {})
@@ -46,6 +69,7 @@ class Completions {
 
   // Only a read has a `refuse_at`.
   void Post(Instant deadline, Completion completion, Instant refuse_at = Instant::Infinite());
+  void Post(std::shared_ptr<Group> group);
   void ApplyStalled(bool stalled);
   // The next two run on the apply thread.
   // Runs what was posted before it began, one by one: should one get stuck, the rest can still be relieved.
@@ -60,15 +84,21 @@ class Completions {
  private:
   struct Waiting {
     Instant deadline;
-    Completion run;  // null: it ran out of order
-    Instant refuse_at;
+    Completion run;  // null: it ran out of order, or is a group
+    Instant refuse_at = Instant::Infinite();
+    std::shared_ptr<Group> group = {};  // it stays in the queue while it runs; a stalled queue has none
   };
 
   // On the relief: those whose deadline has passed.
   void RunOverdue();
   void OvertakeReads(std::unique_lock<std::mutex>& lock);
   void RunAt(size_t index, bool late, std::unique_lock<std::mutex>& lock);
-  // The three below need mutex_.
+  // Those below need mutex_.
+  void Add(Waiting waiting);
+  void AddSingly(Group& group);
+  void PostTurn();
+  // Returns false if there was no group.
+  bool SplitGroups();
   void Index(uint64_t number);
   void ArmRelief();
   void Compact();

@@ -19,8 +19,9 @@ AnyMember::AnyMember(EngineContext& context, PeerLinks& peers, RepairLink& link,
   peers_.set_side_handler(this);
 }
 
-void AnyMember::Enable() {
+void AnyMember::Enable(WriteTaker taker) {
   is_enabled_ = true;
+  writes_.EndAt(std::move(taker));
   calls_.StampWith(&clocks_);
   programs_ = std::make_shared<VoterPrograms>(context_, peers_, link_, calls_, feed_);
 }
@@ -42,19 +43,20 @@ void AnyMember::ReadBarrier(absl::Duration timeout, ReadDone done) {
   AfterRepair(timeout, 0, std::move(done), std::bind_front(&AnyMember::ReadBarrier, this));
 }
 
-void AnyMember::Write(Proposal proposal, ProposalDone done) {
+void AnyMember::Write(CalledWrite&& write) {
+  const absl::Duration timeout = write.proposal.timeout;
   if (early_.MustWait()) {
     size_t bytes = 0;
-    if (absl::Status fits = CheckWrite(proposal, &bytes); !fits.ok()) return std::move(done)(std::move(fits));
-    const absl::Duration timeout = proposal.timeout;
-    return AfterRepair(timeout, bytes, std::move(done),
-                       [this, held = std::move(proposal)](absl::Duration left, ProposalDone end) mutable {
-                         held.timeout = left;
-                         Write(std::move(held), std::move(end));
+    if (absl::Status fits = CheckWrite(write.proposal, &bytes); !fits.ok()) return writes_.Refuse(write, fits);
+    return early_.Hold(timeout, bytes,
+                       [this, held = std::move(write)](const absl::StatusOr<absl::Duration>& left) mutable {
+                         if (!left.ok()) return writes_.Refuse(held, left.status());
+                         held.proposal.timeout = *left;
+                         Write(std::move(held));
                        });
   }
-  if (absl::Status refusal = Refusal(proposal.timeout); !refusal.ok()) return std::move(done)(std::move(refusal));
-  writes_.Add(std::move(proposal), std::move(done));
+  if (absl::Status refusal = Refusal(timeout); !refusal.ok()) return writes_.Refuse(write, refusal);
+  writes_.Add(std::move(write));
 }
 
 void AnyMember::SetVoters(std::vector<Voter> voters, VoterChangeOptions options, CallDone done) {
@@ -90,14 +92,16 @@ void AnyMember::CompareReplicas(absl::Duration timeout, ComparisonDone done) {
 
 void AnyMember::Serve(const ServedCall& call, LeaderDesk::Reply reply) {
   if (call.kind == CallKind::kSetVoters) return wanted_voters_.Serve(call.request, call.timeout, std::move(reply));
-  std::optional<Proposal> proposal = call.kind == CallKind::kPropose ? DecodeProposeCall(call.request) : std::nullopt;
+  std::vector<absl::string_view> records;
+  std::optional<Proposal> proposal =
+      call.kind == CallKind::kPropose ? DecodeProposeCall(call.request, &records) : std::nullopt;
   if (!proposal.has_value()) return std::move(reply)(MalformedCall());
   proposal->timeout = call.timeout;
   proposal->expected_epoch = call.only_in;
   // The core notes a new host version in its next turn, and holds the proposal until then.
   if (proposal->host_version > context_.core->agreed_host_version()) context_.strand.Run([] {});
   calls_.Propose(
-      *std::move(proposal),
+      *std::move(proposal), records,
       [reply = std::move(reply)](const absl::StatusOr<Proposed>& proposed) mutable {
         std::move(reply)(EncodeProposeResult(proposed));
       },
@@ -149,6 +153,7 @@ void AnyMember::Step() {
 }
 
 void AnyMember::SendWaitingWrites() {
+  TakeWrites();
   if (!context_.runs() || !has_writes()) return;
   writes_.Send(/*would_wait=*/false);
   caller_.EndGathering();
@@ -162,7 +167,9 @@ void AnyMember::OnTime(Instant now) {
 }
 
 void AnyMember::FailAll(const absl::Status& why) {
-  early_.Release();  // each is refused as a new call would be
+  early_.Release();  // each is refused as a new call would be, and so are the writes in the inbox
+  (void)inbox_.PromiseTake(Instant::Infinite());
+  TakeWrites();
   caller_.FailAll(why);
   writes_.FailAll(why);
   comparisons_.Fail(why);

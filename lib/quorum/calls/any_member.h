@@ -29,10 +29,16 @@ class AnyMember final : private PeerLinks::SideHandler {
   AnyMember(EngineContext& context, PeerLinks& peers, RepairLink& link, Calls& calls, CommitFeed& feed);
 
   // Call it before the start.
-  void Enable();
+  void Enable(WriteTaker taker);
   void CoreStarted() { early_.Release(); }
 
-  void Write(Proposal proposal, ProposalDone done);
+  WriteInbox& inbox() { return inbox_; }  // any thread
+  void TakeWrites() {
+    if (!inbox_.has_writes()) return;
+    for (CalledWrite& write : inbox_.Take()) Write(std::move(write));
+  }
+  // Whether further writes would only wait for an event, or for NextDeadline.
+  [[nodiscard]] bool WouldWritesWait() const { return context_.fault.ok() && writes_.WouldWait(); }
   void ReadBarrier(absl::Duration timeout, ReadDone done);
   void SetVoters(std::vector<Voter> voters, VoterChangeOptions options, CallDone done);
   // Accepts a key without a directory.
@@ -59,6 +65,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   }
 
  private:
+  void Write(CalledWrite&& write);
   void OnSideMessage(const Message& message) override;
   void OnConnected(NodeId peer) override;
   [[nodiscard]] absl::Status Refusal(absl::Duration timeout) const;
@@ -83,6 +90,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   WantedVoters wanted_voters_{context_, calls_, lag_notes_};
   LeaderDesk desk_;
   LeaderCaller caller_{context_, link_, calls_, desk_};
+  WriteInbox inbox_;
   Writes writes_{context_, caller_};
   Comparisons comparisons_{context_, link_, caller_};
   std::shared_ptr<VoterPrograms> programs_;

@@ -75,10 +75,26 @@ absl::Status CheckVoter(const VoterChange& change) {
   return absl::OkStatus();
 }
 
-// Converts the records of a session's proposal into their log format.
-absl::Status EncodeForSession(Proposal* proposal, const EngineContext& context) {
-  const ProposalId& id = *proposal->id;
-  if (id.opens_session() != proposal->records.empty()) {
+template <typename Record>
+absl::Status CheckRecordSizes(const std::vector<Record>& records, size_t* bytes) {
+  *bytes = 0;
+  for (const Record& record : records) *bytes += record.size() + kRecordFramingBytes;
+  if (records.empty()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a proposal needs at least one record");
+  }
+  if (*bytes > limits::kProposalBytesMax || records.size() > limits::kBatchRecordsMax) {
+    return MakeError(
+        Reason::kTooLarge, Outcome::kNotApplied,
+        absl::StrCat("a proposal of ", records.size(), " records and ", *bytes, " bytes is over the limit of ",
+                     limits::kBatchRecordsMax, " records and ", limits::kProposalBytesMax, " bytes"));
+  }
+  return absl::OkStatus();
+}
+
+// Gives `waiter` the records of a session's proposal, in their log format.
+absl::Status EncodeForSession(const ProposalId& id, absl::Span<const absl::string_view> records,
+                              const EngineContext& context, ProposalWaiter* waiter) {
+  if (id.opens_session() != records.empty()) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      "a proposal with an id needs at least one record, and its session must come from OpenSession");
   }
@@ -96,11 +112,22 @@ absl::Status EncodeForSession(Proposal* proposal, const EngineContext& context) 
     const int level = context.runs() ? context.core->level().latest : 0;
     Random* const random = level >= kRandomSessionsLevel ? context.dependencies.random : nullptr;
     const bool gathers = level >= kGatheringLevel && id == kOpenGatheringSession;
-    proposal->records = {EncodeOpenSession(context.options.sessions_max, random, gathers)};
+    waiter->records = {EncodeOpenSession(context.options.sessions_max, random, gathers)};
+    waiter->packed = {waiter->records.front()};
   } else {
-    AddSessionPrefixes(id, absl::MakeSpan(proposal->records));
+    waiter->packed = PackSessionRecords(id, records, &waiter->records.emplace_back());
   }
-  return absl::OkStatus();
+  return CheckRecordSizes(waiter->packed, &waiter->bytes);
+}
+
+absl::Status TakeRecords(Proposal& proposal, absl::Span<const absl::string_view> borrowed, const EngineContext& context,
+                         ProposalWaiter* waiter) {
+  if (!proposal.id.has_value()) {
+    waiter->records = std::move(proposal.records);
+    return CheckProposal(waiter->records, &waiter->bytes);
+  }
+  const std::vector<absl::string_view> own(proposal.records.begin(), proposal.records.end());
+  return EncodeForSession(*proposal.id, own.empty() ? borrowed : own, context, waiter);
 }
 
 absl::Status CheckComingReaders(const EngineContext& context, const PeerVersions& versions, int32_t host_version) {
@@ -129,18 +156,7 @@ absl::Status CheckTimeout(absl::Duration timeout) {
 }
 
 absl::Status CheckProposal(const std::vector<std::string>& records, size_t* bytes) {
-  *bytes = 0;
-  for (const std::string& record : records) *bytes += record.size() + kRecordFramingBytes;
-  if (records.empty()) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a proposal needs at least one record");
-  }
-  if (*bytes > limits::kProposalBytesMax || records.size() > limits::kBatchRecordsMax) {
-    return MakeError(
-        Reason::kTooLarge, Outcome::kNotApplied,
-        absl::StrCat("a proposal of ", records.size(), " records and ", *bytes, " bytes is over the limit of ",
-                     limits::kBatchRecordsMax, " records and ", limits::kProposalBytesMax, " bytes"));
-  }
-  return absl::OkStatus();
+  return CheckRecordSizes(records, bytes);
 }
 
 absl::Status Calls::Refusal() const {
@@ -215,12 +231,20 @@ void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
       });
 }
 
-void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active) {
+void Calls::Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done,
+                    bool is_active) {
+  if (proposal.id.has_value() && !context_.options.validate)
+    return ProposeValid(std::move(proposal), std::move(done), is_active, records);
+  proposal.records = std::vector<std::string>(records.begin(), records.end());
+  Propose(std::move(proposal), std::move(done), is_active);
+}
+
+void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active,
+                         absl::Span<const absl::string_view> borrowed) {
   auto waiter = std::make_shared<ProposalWaiter>();
   waiter->done = std::move(done);
   waiter->in_session = proposal.id.has_value();
-  absl::Status refusal = waiter->in_session ? EncodeForSession(&proposal, context_) : absl::OkStatus();
-  if (refusal.ok()) refusal = CheckProposal(proposal.records, &waiter->bytes);
+  absl::Status refusal = TakeRecords(proposal, borrowed, context_, waiter.get());
   if (refusal.ok() && waiter->in_session) refusal = CheckSessionReaders(*proposal.id, is_active);
   if (refusal.ok()) refusal = Refusal();
   if (refusal.ok() && proposal.expected_epoch.has_value() && *proposal.expected_epoch != context_.core->epoch()) {
@@ -247,8 +271,7 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_activ
   if (refusal.ok() && context_.tenancy != nullptr)
     refusal = context_.tenancy->AdmitProposal(waiter->bytes, proposals_.bytes());
   if (refusal.ok()) {
-    waiter->record_count = proposal.records.size();
-    waiter->records = std::move(proposal.records);
+    waiter->record_count = waiter->in_session ? waiter->packed.size() : waiter->records.size();
     waiter->proposed_at = context_.Now();
     waiter->deadline = waiter->proposed_at + proposal.timeout;
     waiter->epoch = context_.core->epoch();
@@ -346,7 +369,7 @@ bool Calls::AwaitsLog() const {
   // thus reach the log before the followers begin to fetch. Each follower then receives the LeaderChange record and the
   // proposals in one message, and needs only one sync for both.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
-  const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
+  const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0) || (!is_new && batch_pace_.awaits_commit());
   if (!must_wait || proposals_.queued_bytes() >= context_.options.batch_bytes_max) return false;
   // M-70: the followers have committed everything without this disk, so they would idle until it has synced.
   return context_.core->high_watermark() != context_.core->log_end().end || !log_.HasRoom();
@@ -398,8 +421,12 @@ bool Calls::AppendProposals() {
     }
     waiter->base_offset = next;
     next += static_cast<int64_t>(waiter->record_count);
-    if (in_sessions && !waiter->in_session) AddSessionPrefixes(std::nullopt, absl::MakeSpan(waiter->records));
-    records.insert(records.end(), waiter->records.begin(), waiter->records.end());
+    if (waiter->in_session) {
+      records.insert(records.end(), waiter->packed.begin(), waiter->packed.end());
+    } else {
+      if (in_sessions) AddSessionPrefixes(absl::MakeSpan(waiter->records));
+      records.insert(records.end(), waiter->records.begin(), waiter->records.end());
+    }
     batch.push_back(std::move(waiter));
   }
   if (batch.empty()) return false;
@@ -408,6 +435,7 @@ bool Calls::AppendProposals() {
   absl::StatusOr<Offset> appended = !named.ok()   ? named
                                     : in_sessions ? context_.core->ProposeInSessions(now, records, wall_ms)
                                                   : context_.core->Propose(now, records, wall_ms);
+  if (appended.ok()) batch_pace_.Appended(now, next, std::ssize(records));
   if (appended.ok()) admission_.NoteAppended(now, batch);
   for (ProposalWaiterPtr& waiter : batch) {
     if (appended.ok()) {

@@ -5,7 +5,8 @@
 //
 // Group commit: a proposal is appended at once if no write to the log is in flight. Otherwise the proposal waits for
 // that write to finish, or for the other voters to commit it. All waiting proposals then go into the next batch
-// together, as far as admission.h allows. There is no linger timer.
+// together, as far as admission.h allows. A busy leader may also wait for the commit (batch_pace.h). There is no linger
+// timer.
 //
 // Use these classes only on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_CALLS_CALLS_H_
@@ -26,6 +27,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
+#include "quorum/calls/batch_pace.h"
 #include "quorum/calls/group_validator.h"
 #include "quorum/calls/pending_reads.h"
 #include "quorum/calls/voter_clocks.h"
@@ -83,6 +85,8 @@ class Calls {
   [[nodiscard]] absl::Status Refusal() const;  // OK, or the reason why leader-only calls are refused now
   // `is_active`: this node leads, and has applied all records of earlier epochs.
   void Propose(Proposal&& proposal, ProposalDone&& done, bool is_active);
+  // The same for a proposal whose records lie in the caller's buffer.
+  void Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done, bool is_active);
   // Like Propose, but returns the base offset that the records will have. If the current epoch ends before the records
   // are committed, `done` gets an error. If this method itself returns an error, `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
@@ -96,8 +100,14 @@ class Calls {
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
   [[nodiscard]] bool MayAppend() const;
   [[nodiscard]] bool IsBatchDue();
-  // Whether a proposal would wait for a write to the log that is in flight.
+  // Whether a proposal would wait for a batch that is in flight.
   [[nodiscard]] bool AwaitsLog() const;
+  // Call it after every few events.
+  void NoteProgress() {
+    if (!batch_pace_.is_timing()) return;
+    batch_pace_.Observe(context_.Now(), context_.core->durable_end(), context_.core->high_watermark());
+    if (context_.core->role() != ReplicaRole::kLeader) batch_pace_ = {};
+  }
   bool AppendProposals();
   // Appends a record of state_versions.h, in a batch of its own. Requires MayAppend.
   absl::StatusOr<Offset> AppendOwn(absl::string_view record);
@@ -124,7 +134,9 @@ class Calls {
  private:
   [[nodiscard]] absl::Status CheckSessionReaders(const ProposalId& id, bool is_active) const;
   [[nodiscard]] bool NeedsValidation(const Proposal& proposal) const;
-  void ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active);
+  // A session's proposal may have its records in `borrowed`.
+  void ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active,
+                    absl::Span<const absl::string_view> borrowed = {});
   absl::Status AppendNamedVersion(const std::vector<ProposalWaiterPtr>& proposals);
   void FinishRead(raft::ReadOutcome outcome);
   [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
@@ -138,6 +150,7 @@ class Calls {
 
   PendingProposals proposals_;
   Admission admission_{context_, proposals_};
+  BatchPace batch_pace_;
   PendingReads reads_;
   PendingCalls voter_changes_;
   PendingCalls transfers_;

@@ -270,17 +270,31 @@ std::string EncodeOpenSession(uint32_t sessions_max, Random* random, bool gather
   return record;
 }
 
-void AddSessionPrefixes(const std::optional<ProposalId>& id, absl::Span<std::string> records) {
-  if (id.has_value()) {
-    std::string prefix = raft::SessionRecordPrefix(SessionRecordType::kFirstRecord);
-    AppendLittleEndian(id->session.epoch.value(), &prefix);
-    AppendLittleEndian(id->session.offset.value(), &prefix);
-    AppendLittleEndian(id->sequence, &prefix);
-    AppendLittleEndian(id->settled_below, &prefix);
-    AppendLittleEndian(static_cast<uint32_t>(records.size()), &prefix);
-    records.front().insert(0, prefix);
-    records.remove_prefix(1);
+std::vector<absl::string_view> PackSessionRecords(const ProposalId& id, absl::Span<const absl::string_view> records,
+                                                  std::string* buffer) {
+  size_t bytes = kProposalIdBytes;
+  for (const absl::string_view record : records) bytes += kSessionPrefixBytes + record.size();
+  *buffer = raft::SessionRecordPrefix(SessionRecordType::kFirstRecord);
+  buffer->reserve(bytes);
+  AppendLittleEndian(id.session.epoch.value(), buffer);
+  AppendLittleEndian(id.session.offset.value(), buffer);
+  AppendLittleEndian(id.sequence, buffer);
+  AppendLittleEndian(id.settled_below, buffer);
+  AppendLittleEndian(static_cast<uint32_t>(records.size()), buffer);
+  const std::string prefix = raft::SessionRecordPrefix(SessionRecordType::kRecord);
+  std::vector<absl::string_view> packed;
+  packed.reserve(records.size());
+  size_t begin = 0;
+  for (const absl::string_view record : records) {
+    if (begin > 0) buffer->append(prefix);
+    buffer->append(record.data(), record.size());
+    packed.emplace_back(buffer->data() + begin, buffer->size() - begin);
+    begin = buffer->size();
   }
+  return packed;
+}
+
+void AddSessionPrefixes(absl::Span<std::string> records) {
   const std::string prefix = raft::SessionRecordPrefix(SessionRecordType::kRecord);
   for (std::string& record : records) record.insert(0, prefix);
 }

@@ -119,9 +119,11 @@ struct LoggedProposal {
 // Returns the record that opens a session. The record holds the leader's `sessions_max`, so that all members use the
 // same limit and expire the same sessions. `random` draws the session's number, and is null below kRandomSessionsLevel.
 std::string EncodeOpenSession(uint32_t sessions_max, Random* random = nullptr, bool gathers = false);
-// Prefixes the records in place. A proposal without an id needs prefixes only if another proposal in its batch has an
-// id.
-void AddSessionPrefixes(const std::optional<ProposalId>& id, absl::Span<std::string> records);
+// Copies a proposal's records, at least one, with their prefixes into `buffer`, and returns views of the copies.
+std::vector<absl::string_view> PackSessionRecords(const ProposalId& id, absl::Span<const absl::string_view> records,
+                                                  std::string* buffer);
+// Prefixes the records of a proposal without an id. That is needed only if another proposal in its batch has one.
+void AddSessionPrefixes(absl::Span<std::string> records);
 // Requires raft::CarriesProposals to be true for `batch`. The returned views point into the batch.
 absl::StatusOr<std::vector<LoggedProposal>> DecodeSessionBatch(const Batch& batch);
 

@@ -19,9 +19,7 @@ constexpr absl::Duration kOpeningTimeoutMin = absl::Seconds(5);
 // could take longer than its writes have.
 constexpr size_t kProposalsPerPace = 8;
 constexpr size_t kGatheredRecordsMin = 2;
-constexpr size_t kGatheredRecordsMax = 256;
 constexpr size_t kGatheredBytesMin = 4u << 10;
-constexpr size_t kGatheredBytesMax = 128u << 10;
 constexpr size_t kGatheredResultBytesMax = 1u << 20;
 
 // With two proposals under way, the second waits for the sync of the first, and a third would too. On a long link that

@@ -30,6 +30,10 @@
 
 namespace quorate::quorum {
 
+// The most that several writes put into one proposal.
+inline constexpr size_t kGatheredRecordsMax = 256;
+inline constexpr size_t kGatheredBytesMax = 128u << 10;
+
 // Only writes with equal terms share a proposal.
 struct WriteTerms {
   int32_t host_version = 0;

@@ -8,48 +8,46 @@
 #include "quorate/status.h"
 #include "quorum/calls/gathering.h"
 #include "quorum/calls/refusals.h"
-#include "quorum/calls/session_table.h"
 
 namespace quorate::quorum {
 namespace {
 
 template <typename Text>
-void PutTexts(const std::vector<Text>& texts, std::string* out) {
-  size_t bytes = out->size();
+size_t BytesOfTexts(const std::vector<Text>& texts) {
+  size_t bytes = 0;
   for (const Text& text : texts) bytes += sizeof(uint32_t) + text.size();
-  out->reserve(bytes);
-  for (const Text& text : texts) PutSized(text, out);
+  return bytes;
 }
 
-// Each text gets room for `spare` more bytes.
-std::vector<std::string> TakeTexts(ByteReader* in, size_t spare = 0) {
-  std::vector<std::string> texts;
-  while (in->ok() && !in->AtEnd() && texts.size() < limits::kBatchRecordsMax) {
-    const absl::string_view text = TakeSized(in);
-    texts.emplace_back().reserve(text.size() + spare);
-    texts.back().append(text.data(), text.size());
-  }
+template <typename Text>
+std::vector<Text> TakeTexts(ByteReader* in) {
+  size_t count = 0;
+  for (ByteReader ahead = *in; ahead.ok() && !ahead.AtEnd() && count < limits::kBatchRecordsMax; ++count)
+    ahead.TakeString<uint32_t>(UINT32_MAX);
+  std::vector<Text> texts;
+  texts.reserve(count);
+  while (texts.size() < count) texts.emplace_back(in->TakeString<uint32_t>(UINT32_MAX));
   return texts;
 }
 
 absl::StatusOr<Proposed> DecodeProposeResult(const SideResult& result) {
   if (!result.ok()) return result.status();
   ByteReader in(*result);
-  Proposed proposed{Offset(in.Take<int64_t>()), Epoch(in.Take<int32_t>()), TakeTexts(&in)};
+  Proposed proposed{Offset(in.Take<int64_t>()), Epoch(in.Take<int32_t>()), TakeTexts<std::string>(&in)};
   if (!in.AtEnd()) return MalformedCall();
   return proposed;
 }
 
 std::string EncodeSessionProposal(const SessionProposal& proposal) {
   std::string out;
-  out.reserve(sizeof(ProposalId) * 2 + (proposal.records.empty() ? 0 : proposal.records.front().size()));
+  out.reserve(sizeof(ProposalId) * 2 + BytesOfTexts(proposal.records));
   AppendLittleEndian(proposal.id.session.epoch.value(), &out);
   AppendLittleEndian(proposal.id.session.offset.value(), &out);
   AppendLittleEndian(proposal.id.sequence, &out);
   AppendLittleEndian(proposal.id.settled_below, &out);
   AppendLittleEndian(proposal.terms.host_version, &out);
   AppendLittleEndian(static_cast<uint8_t>(proposal.terms.frees_space), &out);
-  PutTexts(proposal.records, &out);
+  for (const absl::string_view record : proposal.records) PutSized(record, &out);
   return out;
 }
 
@@ -87,14 +85,14 @@ std::string EncodeProposeCall(const Proposal& proposal) {
                                 .terms = {proposal.host_version, proposal.frees_space}});
 }
 
-std::optional<Proposal> DecodeProposeCall(absl::string_view bytes) {
+std::optional<Proposal> DecodeProposeCall(absl::string_view bytes, std::vector<absl::string_view>* records) {
   ByteReader in(bytes);
   Proposal proposal;
   proposal.id =
       ProposalId{{Epoch(in.Take<int32_t>()), Offset(in.Take<int64_t>())}, in.Take<uint64_t>(), in.Take<uint64_t>()};
   proposal.host_version = in.Take<int32_t>();
   proposal.frees_space = in.Take<uint8_t>() != 0;
-  proposal.records = TakeTexts(&in, kSessionPrefixBytes + kProposalIdBytes);
+  *records = TakeTexts<absl::string_view>(&in);
   if (!in.AtEnd()) return std::nullopt;
   return proposal;
 }
@@ -102,9 +100,10 @@ std::optional<Proposal> DecodeProposeCall(absl::string_view bytes) {
 SideResult EncodeProposeResult(const absl::StatusOr<Proposed>& proposed) {
   if (!proposed.ok()) return proposed.status();
   std::string out;
+  out.reserve(sizeof(Offset) + sizeof(Epoch) + BytesOfTexts(proposed->results));
   AppendLittleEndian(proposed->base_offset.value(), &out);
   AppendLittleEndian(proposed->epoch.value(), &out);
-  PutTexts(proposed->results, &out);
+  for (const std::string& result : proposed->results) PutSized(result, &out);
   return out;
 }
 
@@ -121,12 +120,18 @@ absl::Status Writes::Admit(const Proposal& proposal, size_t* bytes) const {
                                 limits::kSessionWindowMax, " writes)"));
 }
 
-void Writes::Add(Proposal proposal, ProposalDone done) {
+void Writes::Refuse(CalledWrite& write, const absl::Status& why) {
+  std::vector<EndedWrite> refused;
+  refused.push_back({{.deadline = write.deadline, .done = std::move(write.done)}, why});
+  taker_(std::move(refused));
+}
+
+void Writes::Add(CalledWrite&& write) {
+  auto& [proposal, deadline, done] = write;
   size_t bytes = 0;
-  if (absl::Status refusal = Admit(proposal, &bytes); !refusal.ok()) return std::move(done)(std::move(refusal));
+  if (absl::Status refusal = Admit(proposal, &bytes); !refusal.ok()) return Refuse(write, refusal);
   bytes_ += bytes;
   ++count_;
-  const Instant deadline = context_.Now() + proposal.timeout;
   if (proposal.id.has_value()) {
     if (proposal.records.empty()) proposal.id = kOpenPlainSession;
     unsent_.push_back({EncodeProposeCall(proposal), proposal.records.size(), bytes, proposal.expected_epoch, deadline,
@@ -216,14 +221,19 @@ void Writes::NoteApplied(Offset applied_end) {
 }
 
 void Writes::Complete() {
-  const auto complete = [this](auto& write, absl::StatusOr<Proposed>& result) {
-    --count_;
+  std::vector<EndedWrite> ended = session_.TakeEnded();
+  for (Numbered& write : ended_) {
+    ended.push_back(
+        {{.bytes = write.bytes, .deadline = write.deadline, .done = std::move(write.done)}, std::move(write.result)});
+  }
+  ended_.clear();
+  if (ended.empty()) return;
+  count_ -= ended.size();
+  for (auto& [write, result] : ended) {
     bytes_ -= write.bytes;
     HeedRefusal(&result);
-    std::move(write.done)(std::move(result));
-  };
-  for (auto& [write, result] : session_.TakeEnded()) complete(write, result);
-  for (Numbered& write : std::exchange(ended_, {})) complete(write, write.result);
+  }
+  taker_(std::move(ended));
 }
 
 void Writes::FailAll(const absl::Status& why) {

@@ -14,29 +14,42 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "quorum/calls/leader_calls.h"
+#include "quorum/calls/write_inbox.h"
 #include "quorum/calls/write_session.h"
 
 namespace quorate::quorum {
 
 // The request and the result of CallKind::kPropose. The proposal has an id.
 std::string EncodeProposeCall(const Proposal& proposal);
-std::optional<Proposal> DecodeProposeCall(absl::string_view bytes);
+// The proposal comes without its records, which stay in `bytes`.
+std::optional<Proposal> DecodeProposeCall(absl::string_view bytes, std::vector<absl::string_view>* records);
 SideResult EncodeProposeResult(const absl::StatusOr<Proposed>& proposed);
 
 // Refuses a write that no leader could take, and otherwise returns its size in `bytes`.
 absl::Status CheckWrite(const Proposal& proposal, size_t* bytes);
 
+// Gets the writes that have ended together, and runs their callbacks later.
+using WriteTaker = absl::AnyInvocable<void(std::vector<EndedWrite>)>;
+
 class Writes {
  public:
   Writes(EngineContext& context, LeaderCaller& caller) : context_(context), caller_(caller) {}
 
-  void Add(Proposal proposal, ProposalDone done);
+  void EndAt(WriteTaker taker) { taker_ = std::move(taker); }
+  void Add(CalledWrite&& write);
+  // Ends a write in place of Add.
+  void Refuse(CalledWrite& write, const absl::Status& why);
+  // A follower's timer ends the gathering only once a write takes part in it.
+  [[nodiscard]] bool WouldWait() const {
+    return !empty() && (context_.core->role() == ReplicaRole::kLeader || session_.IsGathering()) && caller_.WouldWait();
+  }
   [[nodiscard]] bool IsDue() const {
     return !unsent_.empty() || (session_.IsGathering() && session_.HasNext(caller_.WouldWait()));
   }
-  // One step consists of these three. Complete runs the callbacks.
+  // One step consists of these three. Complete calls the taker.
   void NoteApplied(Offset applied_end);
   void Send(bool would_wait);
   void Complete();
@@ -65,6 +78,7 @@ class Writes {
 
   EngineContext& context_;
   LeaderCaller& caller_;
+  WriteTaker taker_;
 
   WriteSession session_{WriteSession::Caller::kMember};
   size_t count_ = 0;
