@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The guard: fails when a piece of the commit path takes over a tenth more instructions or allocations than
+# The guard: fails when a piece of the commit path takes over a tenth more instructions, allocations or wake-ups than
 # bench/guard/expected.txt says. A machine that is busy, slow or hot counts the same, so this can stand in CI, where a
 # time can't.
 #
@@ -10,8 +10,9 @@
 #   --write  puts what was counted into expected.txt: after a change that is worth what it costs, or saves something
 #            that shall stay saved. Commit the file with the change.
 #
-# Allocations are counted by the program itself (operator new), instructions by callgrind inside the works only, without
-# their preparation. Exits with 0 when all is within bounds, 1 when something grew, 77 when it can't be compared here.
+# Allocations (operator new) and wake-ups are counted by the program itself, instructions by callgrind inside the works
+# only, without their preparation. Exits with 0 when all is within bounds, 1 when something grew, 77 when it can't be
+# compared here.
 set -euo pipefail
 export LC_ALL=C
 
@@ -35,7 +36,7 @@ fi
 folder=$(mktemp -d "${TMPDIR:-/tmp}/quorate-guard-XXXXXX")
 trap 'rm -rf "$folder"' EXIT
 
-# "name operations allocations bytes", a line for each work.
+# "name operations allocations bytes wake-ups", a line for each work.
 "$micro" --fixed all --directory "$folder" >"$folder/works"
 
 instructions=no
@@ -53,9 +54,9 @@ elif [[ $write == yes ]]; then
   exit 1
 fi
 
-# "name instructions allocations", each for one operation.
+# "name instructions allocations wake-ups", each for one operation.
 line=0
-while read -r name operations allocations _; do
+while read -r name operations allocations _ wake_ups; do
   line=$((line + 1))
   total=-
   if [[ $instructions == yes ]]; then
@@ -63,16 +64,16 @@ while read -r name operations allocations _; do
     total=$(awk '$1 == "totals:" { print $2 }' "$folder/calls.$line")
     [[ -n $total ]] || { echo "error: callgrind wrote no total for $name" >&2 && exit 1; }
   fi
-  awk -v name="$name" -v n="$operations" -v total="$total" -v allocations="$allocations" 'BEGIN {
-    printf "%s %s %.3f\n", name, total == "-" ? "-" : sprintf("%.0f", total / n), allocations / n }'
+  awk -v name="$name" -v n="$operations" -v total="$total" -v allocations="$allocations" -v wake_ups="$wake_ups" 'BEGIN {
+    printf "%s %s %.3f %.3f\n", name, total == "-" ? "-" : sprintf("%.0f", total / n), allocations / n, wake_ups / n }'
 done <"$folder/works" >"$folder/counted"
 
 if [[ $write == yes ]]; then
   {
-    echo "# What one operation of each of bench/micro's works takes: instructions (callgrind) and allocations (operator new)."
+    echo "# What one operation of each of bench/micro's works takes: instructions (callgrind), allocations and wake-ups."
     echo "# bench/guard/check.sh fails on a growth of more than $tolerance %. To rewrite this file after a change that is"
     echo "# worth it:  bench/guard/check.sh --write build/release/bench/micro/micro"
-    awk '{ printf "%-16s %10s %10s\n", $1, $2, $3 }' "$folder/counted"
+    awk '{ printf "%-16s %10s %10s %10s\n", $1, $2, $3, $4 }' "$folder/counted"
   } >"$expected"
   echo "wrote $expected"
   exit 0
@@ -89,12 +90,13 @@ awk -v tolerance="$tolerance" -v name_of_file="bench/guard/expected.txt" '
     }
     return sprintf("%12s %+8.1f%%", new, change)
   }
-  FNR == NR { if ($1 !~ /^#/ && NF == 3) { instructions[$1] = $2; allocations[$1] = $3 } next }
-  FNR == 1 { printf "%-16s %22s %22s\n", "work", "instructions", "allocations" }
+  FNR == NR { if ($1 !~ /^#/ && NF == 4) { instructions[$1] = $2; allocations[$1] = $3; wake_ups[$1] = $4 } next }
+  FNR == 1 { printf "%-16s %22s %22s %22s\n", "work", "instructions", "allocations", "wake-ups" }
   {
     seen[$1] = 1
     if (!($1 in instructions)) { grown[++grown_count] = $1 ": isn\x27t in " name_of_file; next }
-    printf "%-16s %22s %22s\n", $1, judge("instructions", instructions[$1], $2), judge("allocations", allocations[$1], $3)
+    printf "%-16s %22s %22s %22s\n", $1, judge("instructions", instructions[$1], $2),
+           judge("allocations", allocations[$1], $3), judge("wake-ups", wake_ups[$1], $4)
   }
   END {
     for (name in instructions) if (!(name in seen)) grown[++grown_count] = name ": is in " name_of_file ", but no work of micro"
@@ -109,6 +111,6 @@ awk -v tolerance="$tolerance" -v name_of_file="bench/guard/expected.txt" '
   }' "$expected" "$folder/counted"
 
 if [[ $instructions == no ]]; then
-  echo "skipped: valgrind isn't installed, so instructions weren't counted; allocations are within bounds"
+  echo "skipped: valgrind isn't installed, so instructions weren't counted; the rest is within bounds"
   exit $skipped
 fi

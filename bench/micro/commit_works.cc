@@ -2,7 +2,7 @@
 // the production engine, strand and core, and an executor that runs when told to.
 //
 // An operation ends when nothing is left to do on any node, so the followers' share is in it: their appends, their
-// acknowledgements, what they apply. The clock stands still meanwhile, so no timer is.
+// acknowledgements, what they apply. Then the clock moves by the time of a real commit, so timers are in it too.
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,6 +17,49 @@
 
 namespace quorate::bench {
 namespace {
+
+constexpr absl::Duration kCommitTime = absl::Microseconds(400);
+
+// Counts the wake-ups of the thread that it stands for: one for each timer, and one for each task that finds it idle.
+class WakeCounter final : public Executor {
+ public:
+  // With `is_network`, each task is a message, which wakes the thread that reads it.
+  WakeCounter(std::unique_ptr<Executor> thread, int64_t* count, bool is_network = false)
+      : count_(count), is_network_(is_network), thread_(std::move(thread)) {}
+
+  void Post(Task task) override {
+    inner_->Post(std::move(task));
+    if (is_awake_) return;
+    ++*count_;
+    is_awake_ = !is_network_;
+    if (is_awake_) inner_->Post([this] { is_awake_ = false; });
+  }
+  TimerId PostAt(Instant when, Task task) override {
+    ++*count_;
+    return inner_->PostAt(when, std::move(task));
+  }
+  bool Cancel(TimerId id) override { return inner_->Cancel(id); }
+
+ private:
+  int64_t* const count_;
+  const bool is_network_;
+  bool is_awake_ = false;
+  const std::unique_ptr<Executor> thread_;
+  Executor* const inner_ = thread_.get();  // the last tasks still post while `thread_` is destroyed
+};
+
+class WakeCounters final : public ExecutorFactory {
+ public:
+  explicit WakeCounters(testing::ManualExecutor* executor) : threads_(executor) {}
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    return std::make_unique<WakeCounter>(threads_.MakeSerial(name), &count_, /*is_network=*/name == "network");
+  }
+  [[nodiscard]] int64_t count() const { return count_; }
+
+ private:
+  testing::ManualExecutorFactory threads_;
+  int64_t count_ = 0;
+};
 
 class Counter final : public StateMachine {
  public:
@@ -72,7 +115,7 @@ class CommitWork final : public Work {
           leader_->node->Propose(std::move(proposal), count);
         }
       }
-      executor_.RunUntilIdle();
+      executor_.RunFor(kCommitTime);
       // Writes that wait for a timer must not pile up into a larger batch than the callers could make.
       const auto all_answered = [&] { return answered == done + together_; };
       if (!all_answered()) executor_.RunUntilTrue(all_answered, absl::Seconds(10));
@@ -86,12 +129,15 @@ class CommitWork final : public Work {
                                             " instead of ", operations * kNodes, " records applied"));
   }
 
+  [[nodiscard]] int64_t wake_ups() const override { return executors_.count(); }
+
  private:
   static constexpr int kNodes = 3;
 
   struct Member {
     Endpoint endpoint;
     Counter machine;
+    std::unique_ptr<Executor> log_thread;
     std::unique_ptr<QuorumNode> node;
   };
 
@@ -111,9 +157,9 @@ class CommitWork final : public Work {
       options.cluster_id = ClusterId(Uuid(1, 0xC1A5));
       options.self = voters[static_cast<size_t>(i)].key;
       options.initial_voters = voters;
-      options.tail_cache_bytes = 1u << 20;
       QuorumDependencies dependencies;
-      dependencies.log = NewMemoryLogStore(&executor_);
+      member.log_thread = executors_.MakeSerial("log");
+      dependencies.log = NewMemoryLogStore(member.log_thread.get());
       dependencies.election_state = NewMemoryElectionStateStore(&executor_);
       dependencies.transport = network_->MakeTransport(member.endpoint);
       dependencies.state_machine = &member.machine;
@@ -147,9 +193,10 @@ class CommitWork final : public Work {
   const std::string record_ = std::string(100, 'c');
   testing::ManualClock clock_;
   testing::ManualExecutor executor_{&clock_};
-  testing::ManualExecutorFactory executors_{&executor_};
+  WakeCounters executors_{&executor_};
   Xoshiro random_{11};
-  std::unique_ptr<InProcessNetwork> network_ = InProcessNetwork::Create(&executor_, &clock_);
+  std::unique_ptr<Executor> network_thread_ = executors_.MakeSerial("network");
+  std::unique_ptr<InProcessNetwork> network_ = InProcessNetwork::Create(network_thread_.get(), &clock_);
   std::vector<Member> members_;
   Member* leader_ = nullptr;
 };

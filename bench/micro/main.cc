@@ -3,7 +3,8 @@
 //   micro                             all of them, some seconds each
 //   micro --only commit,core_commit   these
 //   micro --quick --out results       a moment each; JSON to results/micro.json
-//   micro --fixed log_memory          exactly so many operations, untimed: prints name, operations, allocations, bytes
+//   micro --fixed log_memory          exactly so many operations, untimed: prints name, operations, allocations, bytes,
+//                                     wake-ups
 //   micro --fixed all                 likewise all of them, one after the other: what bench/guard counts
 //
 // docs/internals/benchmark-method.md says what bounds the figures.
@@ -84,12 +85,13 @@ absl::Status RunFixed(const std::vector<WorkSpec>& specs, const std::string& fol
     // What is only done once (tables filled, buffers grown) is not the operation.
     if (absl::Status status = (*work)->Run(spec.group); !status.ok()) return status;
     const Allocations before = AllocationsSoFar();
+    const int64_t wake_ups = (*work)->wake_ups();
     absl::Status status;
     QuorateFixedWork(work->get(), spec.fixed_operations, &status);
     const Allocations after = AllocationsSoFar();
     if (!status.ok()) return absl::Status(status.code(), absl::StrCat(spec.name, ": ", status.message()));
-    absl::PrintF("%s %d %d %d\n", spec.name, spec.fixed_operations, after.count - before.count,
-                 after.bytes - before.bytes);
+    absl::PrintF("%s %d %d %d %d\n", spec.name, spec.fixed_operations, after.count - before.count,
+                 after.bytes - before.bytes, (*work)->wake_ups() - wake_ups);
     std::fflush(stdout);
   }
   return absl::OkStatus();

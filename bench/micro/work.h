@@ -1,8 +1,8 @@
 // What the micro-benchmarks do: small pieces of the commit path, each by itself, on one thread.
 //
 // One description serves two readers. Google Benchmark repeats a work until its time is known (`micro`). The guard
-// does exactly so many operations of it and counts instructions and allocations (`micro --fixed`), which a busy
-// machine doesn't change. For that, a work depends on nothing but itself: no thread, no real clock, no randomness
+// does exactly so many operations of it and counts instructions, allocations and wake-ups (`micro --fixed`), which a
+// busy machine doesn't change. For that, a work depends on nothing but itself: no thread, no real clock, no randomness
 // without a seed.
 #ifndef QUORATE_BENCH_MICRO_WORK_H_
 #define QUORATE_BENCH_MICRO_WORK_H_
@@ -22,6 +22,8 @@ class Work {
   virtual ~Work() = default;
   // A failure is one of the code under test: the run ends with it.
   virtual absl::Status Run(int64_t operations) = 0;
+  // How often it would have woken a thread so far, if its executors had threads.
+  [[nodiscard]] virtual int64_t wake_ups() const { return 0; }
 };
 
 struct WorkSpec {
