@@ -30,8 +30,14 @@ target_link_libraries(topic_host PRIVATE quorate::cluster quorate::service quora
 add_executable(budgets_host groups/budgets_host.cc)
 target_link_libraries(budgets_host PRIVATE quorate::multiraft quorate_build_flags)
 
+# quorate_register_host has the server too, but would add gRPC to a host's memory and start.
+add_executable(quorate_host quorate_host.cc ../host/connection.cc ../host/server.cc)
+target_include_directories(quorate_host PRIVATE ${PROJECT_SOURCE_DIR}/lib)
+target_link_libraries(quorate_host PRIVATE quorate_register_client quorate::quorum quorate::tcp absl::flat_hash_map
+                      Threads::Threads quorate_flags quorate_build_flags)
+
 # What run.sh builds.
-add_custom_target(compare_all DEPENDS commit compare register_host report)
+add_custom_target(compare_all DEPENDS commit compare quorate_host register_host report)
 
 pkg_check_modules(LIBRAFT IMPORTED_TARGET raft)
 pkg_check_modules(LIBUV IMPORTED_TARGET libuv)
@@ -47,7 +53,6 @@ endif()
 
 set(QUORATE_NURAFT "" CACHE PATH "For bench/compare: NuRaft's source folder, with its library in build/libnuraft.a")
 if(QUORATE_NURAFT AND EXISTS "${QUORATE_NURAFT}/build/libnuraft.a")
-  # quorate_register_host has the server too, but would add gRPC to this peer's memory and start.
   add_executable(nuraft_host nuraft/nuraft_host.cc nuraft/synced_log.cc ../host/connection.cc ../host/server.cc)
   target_include_directories(nuraft_host PRIVATE ${PROJECT_SOURCE_DIR}/lib)
   target_include_directories(nuraft_host SYSTEM PRIVATE ${QUORATE_NURAFT}/include)
@@ -64,9 +69,9 @@ elseif(QUORATE_NURAFT)
   message(WARNING "${QUORATE_NURAFT}/build/libnuraft.a is missing: bench/compare is built without its NuRaft host")
 endif()
 
-# quorate's own column only: CI has no peers.
+# quorate's own columns only: CI has no peers.
 if(QUORATE_BUILD_TESTS)
-  add_test(NAME bench_compare COMMAND compare --quick --only quorate --rounds 1 --seconds 0.2 --kills 1 --transfers 1
+  add_test(NAME bench_compare COMMAND compare --quick --only quorate,quorate_each --rounds 1 --seconds 0.2 --kills 1 --transfers 1
     --entries 2000 --out ${CMAKE_CURRENT_BINARY_DIR}/quick)
   add_test(NAME bench_groups COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups/compare_groups.py
     "quorate='$<TARGET_FILE:groups_host>'" --groups 100 --seconds 0.2 --idle 0)

@@ -116,6 +116,8 @@ void CommitResult::Merge(const CommitResult& other) {
   latency.Merge(other.latency);
   seconds += other.seconds;
   cpu_ms += other.cpu_ms;
+  machine_cpu_ms += other.machine_cpu_ms;
+  disk_bytes += other.disk_bytes;
 }
 
 absl::Status MakeKeys(PutClient& client) { return Fill(client, kKeys, kKeys, 100); }
@@ -135,8 +137,8 @@ absl::Status Fill(PutClient& client, int64_t entries, int64_t keys, size_t bytes
 absl::StatusOr<CommitResult> RunClosedLoop(System& system, PutClient& client, const CommitCell& cell,
                                            absl::Duration warm_up, absl::Duration duration) {
   Xoshiro random(4711);
-  Loop loop(client, cell.callers, cell.bytes, [&random](Write* next) {
-    *next = {Key(random.Below(kKeys)), false};
+  Loop loop(client, cell.callers, cell.bytes, [&random, &cell](Write* next) {
+    *next = {Key(random.Below(static_cast<uint64_t>(cell.keys))), false};
     return true;
   });
   loop.Begin();
@@ -144,12 +146,15 @@ absl::StatusOr<CommitResult> RunClosedLoop(System& system, PutClient& client, co
   const absl::StatusOr<bench::Usage> before = system.TotalUsage();
   if (!before.ok()) return before.status();
   CommitResult result;
+  const double machine_before = bench::ReadMachineCpuMs();
   const Instant began = SystemClock()->Now();
   if (absl::Status s = loop.RunUntil(began + duration, &result.latency); !s.ok()) return s;
   result.seconds = absl::ToDoubleSeconds(SystemClock()->Now() - began);
+  result.machine_cpu_ms = bench::ReadMachineCpuMs() - machine_before;
   const absl::StatusOr<bench::Usage> after = system.TotalUsage();
   if (!after.ok()) return after.status();
   result.cpu_ms = after->cpu_ms - before->cpu_ms;
+  result.disk_bytes = after->disk_bytes - before->disk_bytes;
   if (absl::Status s = loop.End(); !s.ok()) return s;
   if (result.latency.count() == 0) return absl::UnavailableError("nothing was committed");
   return result;

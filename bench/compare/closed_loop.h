@@ -12,22 +12,31 @@
 
 namespace quorate::compare {
 
+constexpr int kKeys = 1000;  // that a commit cell draws from, at most
+
 struct CommitCell {
   int callers = 1;
   size_t bytes = 100;
+  int keys = kKeys;
+  absl::Duration length_max = absl::InfiniteDuration();
 };
+// It is short, and has few keys, because most systems keep their state and much of their log in memory.
+constexpr CommitCell kLargeRecords{4, 1'000'000, 16, absl::Seconds(2)};
 
 struct CommitResult {
   bench::Histogram latency;
   double seconds = 0;
-  double cpu_ms = 0;  // of the three servers
+  double cpu_ms = 0;          // of the three servers
+  double machine_cpu_ms = 0;  // with the client and the kernel's threads
+  uint64_t disk_bytes = 0;    // of the three servers
   // Adds a further run of the same cell.
   void Merge(const CommitResult& other);
   [[nodiscard]] double ops_per_s() const { return static_cast<double>(latency.count()) / seconds; }
-  [[nodiscard]] double cpu_ms_per_1000() const { return cpu_ms * 1000 / static_cast<double>(latency.count()); }
+  [[nodiscard]] double PerCommit(double total) const { return total / static_cast<double>(latency.count()); }
+  [[nodiscard]] double cpu_ms_per_1000() const { return PerCommit(cpu_ms * 1000); }
+  [[nodiscard]] double machine_cpu_ms_per_1000() const { return PerCommit(machine_cpu_ms * 1000); }
+  [[nodiscard]] double disk_bytes_per_commit() const { return PerCommit(static_cast<double>(disk_bytes)); }
 };
-
-constexpr int kKeys = 1000;  // that a commit cell draws from
 
 // Makes sure that the keys of the cells are there.
 absl::Status MakeKeys(PutClient& client);

@@ -35,6 +35,7 @@ struct Flags {
   std::string programs;
   std::string baseline;
   std::vector<std::string> nuraft_variants;
+  std::vector<std::string> quorate_variants;
   std::vector<int> callers;
   bool quick = false;
   bool require_all = false;
@@ -89,6 +90,10 @@ absl::StatusOr<std::vector<Contender>> Select(const Flags& flags) {
                 [&](const Contender& c) { return !flags.only.empty() && !absl::c_linear_search(flags.only, c.name); });
   if (!flags.baseline.empty()) all.push_back(BaselineContender(std::filesystem::absolute(flags.baseline)));
   for (const std::string& settings : flags.nuraft_variants) all.push_back(NuRaftContender(flags.programs, settings));
+  for (const std::string& settings : flags.quorate_variants) {
+    all.push_back(QuorateContender(flags.programs, settings));
+    all.back().commits_only = true;
+  }
   return all;
 }
 
@@ -178,7 +183,8 @@ int Main(int argc, char** argv) {
       "The same failovers, transfers, commits and starts on etcd, ZooKeeper, C raft, NuRaft and quorate, in turn.");
   parser
       .Add("--only", &flags.only,
-           "of etcd, zookeeper, craft, nuraft, quorate, quorate_grpc_peers, quorate_unary, quorate_stream; with commas")
+           "of etcd, zookeeper, craft, nuraft, quorate, quorate_each, quorate_grpc_peers, quorate_unary, "
+           "quorate_stream; with commas")
       .WithCommas();
   parser.Add("--quick", &flags.quick, "few trials, in under ten minutes");
   parser.Add("--out", &flags.out, "write compare.json, compare.md and SVGs into this folder")
@@ -190,9 +196,10 @@ int Main(int argc, char** argv) {
   parser.Add("--seconds", &flags.overrides.seconds, "length of a commit cell");
   parser.Add("--callers", &flags.callers, "run only the commit cells with this many callers; with commas; 0: none")
       .WithCommas()
-      .OneOf({"0", "1", "256", "1000"});
-  parser.Add("--baseline", &flags.baseline, "a further column: another build's register_host").ExistingFile();
+      .OneOf({"0", "1", "4", "256", "1000"});
+  parser.Add("--baseline", &flags.baseline, "a further column: another build's quorate_host").ExistingFile();
   parser.Add("--nuraft-variant", &flags.nuraft_variants, "further columns: settings such as 'threads=2 stream=64'");
+  parser.Add("--quorate-variant", &flags.quorate_variants, "further columns of commits, such as 'never-blocks=0'");
   parser.Add("--connections", &flags.overrides.connections, "of the client program, at most");
   parser.Add("--kills", &flags.overrides.kills, "SIGKILLs of a leader, each round and setting");
   parser.Add("--pauses", &flags.overrides.pauses, "SIGSTOPs of a leader, each round and setting");

@@ -24,7 +24,8 @@ struct Plan {
   int64_t entries = 1'000'000;  // before memory is looked at and all three are restarted; once
   int64_t keys = 100'000;
   int restarts = 3;
-  std::vector<CommitCell> cells = {{1, 100}, {256, 100}, {1000, 100}, {1, 1024}, {256, 1024}, {1000, 1024}};
+  std::vector<CommitCell> cells = {{1, 100},    {256, 100},   {1000, 100},  {1, 1024},
+                                   {256, 1024}, {1000, 1024}, kLargeRecords};
 };
 Plan QuickPlan();
 
@@ -36,6 +37,7 @@ struct Measurements {
   std::vector<double> start_ms;
   std::vector<double> restart_ms;
   std::optional<double> rss_mib;                           // of the three nodes together
+  std::optional<double> private_mib;                       // likewise
   std::map<std::pair<int, size_t>, CommitResult> commits;  // by callers and bytes
   std::vector<std::string> failures;                       // what went wrong, one sentence each
 };

@@ -65,11 +65,18 @@ class RegisterSystem : public System {
   }
 };
 
-// The peers' hosts take the same flags.
-class PeerLibrarySystem : public RegisterSystem {
+// Flags of a host, each with its value.
+using Timeouts = std::vector<std::pair<std::string, int>>;
+Timeouts ShortPeerTimeouts() { return {{"--election-timeout-ms=", 100}, {"--heartbeat-ms=", 10}}; }
+
+// The three libraries' hosts take the same flags, except for their timeouts.
+class LibrarySystem : public RegisterSystem {
  public:
-  PeerLibrarySystem(std::vector<std::string> program, std::string folder, std::vector<int> ports, Tuning tuning)
-      : RegisterSystem(std::move(folder), std::move(ports), tuning), program_(std::move(program)) {}
+  LibrarySystem(std::vector<std::string> program, Timeouts short_timeouts, std::string folder, std::vector<int> ports,
+                Tuning tuning)
+      : RegisterSystem(std::move(folder), std::move(ports), tuning),
+        program_(std::move(program)),
+        short_timeouts_(std::move(short_timeouts)) {}
 
  protected:
   absl::Status FormatNode(int) override { return absl::OkStatus(); }
@@ -82,28 +89,29 @@ class PeerLibrarySystem : public RegisterSystem {
       command.push_back("--peer");
       command.push_back(absl::StrCat("127.0.0.1:", port(i, 1)));
     }
-    const auto tune = [&](const char* flag, int ms) {
-      const auto sets_it = [flag](const std::string& word) { return word.starts_with(flag); };
-      if (tuned() && std::none_of(program_.begin(), program_.end(), sets_it)) command.push_back(absl::StrCat(flag, ms));
-    };
-    tune("--election-timeout-ms=", 100);
-    tune("--heartbeat-ms=", 10);
+    for (const auto& timeout : short_timeouts_) {
+      const auto sets_it = [&timeout](const std::string& word) { return word.starts_with(timeout.first); };
+      if (tuned() && std::none_of(program_.begin(), program_.end(), sets_it))
+        command.push_back(absl::StrCat(timeout.first, timeout.second));
+    }
     return command;
   }
 
  private:
   const std::vector<std::string> program_;  // with its settings
+  const Timeouts short_timeouts_;
 };
 
-class CRaftSystem final : public PeerLibrarySystem {
+class CRaftSystem final : public LibrarySystem {
  public:
-  using PeerLibrarySystem::PeerLibrarySystem;
+  using LibrarySystem::LibrarySystem;
 
  protected:
   // A restarted member has everything, but applies it only with the next write.
   const char* PositionName() const override { return "log_end"; }
 };
 
+// bench/host, which has gRPC and ProposalService.
 class QuorateSystem : public RegisterSystem {
  public:
   QuorateSystem(std::string program, std::string folder, std::vector<int> ports, Tuning tuning)
@@ -128,11 +136,8 @@ class QuorateSystem : public RegisterSystem {
   }
 
   std::vector<std::string> CommandLine(int node) const override {
-    std::vector<std::string> command = {program_,        "--exactly-once",
-                                        "--directory",   NodeFolder(node) + "/data",
-                                        "--client-port", absl::StrCat(port(node, 0))};
-    if (tuned()) command.insert(command.end(), {"--election-timeout-ms", "100", "--fetch-timeout-ms", "150"});
-    return command;
+    return {program_,        "--exactly-once",           "--directory", NodeFolder(node) + "/data",
+            "--client-port", absl::StrCat(port(node, 0))};
   }
 
  private:
@@ -169,6 +174,37 @@ class QuorateGrpcSystem final : public QuorateSystem {
   const ProposalMode mode_;
 };
 
+// Adds the settings to the contender's names, and to its host's flags.
+void AddSettings(const std::string& settings, Contender* contender, std::vector<std::string>* program) {
+  for (const absl::string_view setting : absl::StrSplit(settings, ' ', absl::SkipEmpty())) {
+    absl::StrAppend(&contender->name, "_", setting);
+    absl::StrAppend(&contender->title, " ", setting);
+    program->push_back(absl::StrCat("--", setting));
+  }
+}
+
+Contender QuorateHostContender(const std::string& path, const std::string& settings) {
+  Contender quorate;
+  quorate.name = quorate.title = "quorate";
+  std::vector<std::string> program = {FirstExisting({path})};
+  if (program.front().empty()) quorate.missing = "its host isn't built: the target quorate_host makes " + path;
+  AddSettings(settings, &quorate, &program);
+  quorate.tuned = "election timeout 100 ms, silence 100 to 150 ms (default 300, and 150 to 600)";
+  quorate.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
+    Timeouts timeouts = {{"--election-timeout-ms=", 100}, {"--silence-min-ms=", 100}, {"--fetch-timeout-ms=", 150}};
+    return std::make_unique<LibrarySystem>(program, std::move(timeouts), std::move(folder), std::move(ports), tuning);
+  };
+  return quorate;
+}
+
+Contender RegisterHostContender(const std::string& programs) {
+  Contender quorate;
+  quorate.commits_only = true;
+  if (FirstExisting({programs + "/bench/host/register_host"}).empty())
+    quorate.missing = "its host isn't built: cmake --build " + programs + " --target register_host";
+  return quorate;
+}
+
 }  // namespace
 
 Contender CRaftContender(const std::string& programs) {
@@ -182,7 +218,8 @@ Contender CRaftContender(const std::string& programs) {
   }
   craft.tuned = "election timeout 100 ms, heartbeat 10 ms (default 1000 and 100)";
   craft.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
-    return std::make_unique<CRaftSystem>(std::vector{program}, std::move(folder), std::move(ports), tuning);
+    return std::make_unique<CRaftSystem>(std::vector{program}, ShortPeerTimeouts(), std::move(folder), std::move(ports),
+                                         tuning);
   };
   return craft;
 }
@@ -193,42 +230,37 @@ Contender NuRaftContender(const std::string& programs, const std::string& settin
   nuraft.title = "NuRaft";
   std::vector<std::string> program = {FirstExisting({programs + "/bench/compare/nuraft_host"})};
   if (program.front().empty()) nuraft.missing = "its host isn't built (bench/compare/run.sh --nuraft FOLDER)";
-  for (const absl::string_view setting : absl::StrSplit(settings, ' ', absl::SkipEmpty())) {
-    absl::StrAppend(&nuraft.name, "_", setting);
-    absl::StrAppend(&nuraft.title, " ", setting);
-    program.push_back(absl::StrCat("--", setting));
-  }
+  AddSettings(settings, &nuraft, &program);
   nuraft.tuned = "election timeout 100 to 200 ms, heartbeat 10 ms (default 250 to 500, and 125)";
   nuraft.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
-    return std::make_unique<PeerLibrarySystem>(program, std::move(folder), std::move(ports), tuning);
+    return std::make_unique<LibrarySystem>(program, ShortPeerTimeouts(), std::move(folder), std::move(ports), tuning);
   };
   return nuraft;
 }
 
-Contender QuorateContender(const std::string& programs) {
-  const std::string program = FirstExisting({programs + "/bench/host/register_host"});
-  Contender quorate = BaselineContender(program);
-  quorate.name = quorate.title = "quorate";
-  if (program.empty()) quorate.missing = "its host isn't built: cmake --build " + programs + " --target register_host";
-  return quorate;
+Contender QuorateContender(const std::string& programs, const std::string& settings) {
+  return QuorateHostContender(programs + "/bench/compare/quorate_host", settings);
+}
+
+Contender QuorateEachContender(const std::string& programs) {
+  Contender each = QuorateContender(programs, "writes-per-call=1");
+  each.name = "quorate_each";
+  each.title = "quorate, a Write for each request";
+  each.commits_only = true;
+  return each;
 }
 
 Contender BaselineContender(const std::string& program) {
-  Contender quorate;
-  quorate.name = "baseline";
-  quorate.title = "quorate, baseline";
-  quorate.tuned = "election timeout 100 ms, fetch timeout 150 ms (default 300 and 600); nothing else is tuned";
-  quorate.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
-    return std::make_unique<QuorateSystem>(program, std::move(folder), std::move(ports), tuning);
-  };
-  return quorate;
+  Contender baseline = QuorateHostContender(program, "");
+  baseline.name = "baseline";
+  baseline.title = "quorate, baseline";
+  return baseline;
 }
 
 Contender QuorateGrpcPeersContender(const std::string& programs) {
-  Contender grpc = QuorateContender(programs);
+  Contender grpc = RegisterHostContender(programs);
   grpc.name = "quorate_grpc_peers";
   grpc.title = "quorate, gRPC between peers";
-  grpc.commits_only = true;
   const std::string program = FirstExisting({programs + "/bench/host/register_host"});
   grpc.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
     return std::make_unique<QuorateGrpcPeersSystem>(program, std::move(folder), std::move(ports), tuning);
@@ -237,11 +269,10 @@ Contender QuorateGrpcPeersContender(const std::string& programs) {
 }
 
 Contender QuorateGrpcContender(const std::string& programs, ProposalMode mode) {
-  Contender grpc = QuorateContender(programs);
+  Contender grpc = RegisterHostContender(programs);
   const bool unary = mode == ProposalMode::kUnary;
   grpc.name = unary ? "quorate_unary" : "quorate_stream";
   grpc.title = unary ? "quorate gRPC unary" : "quorate ProposalClient";
-  grpc.commits_only = true;
   const std::string program = FirstExisting({programs + "/bench/host/register_host"});
   grpc.make = [program, mode](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
     return std::make_unique<QuorateGrpcSystem>(program, mode, std::move(folder), std::move(ports), tuning);

@@ -1,7 +1,5 @@
-#include <algorithm>
 #include <optional>
 
-#include "absl/strings/numbers.h"
 #include "compare/wire.h"
 #include "host/protocol.h"
 
@@ -33,26 +31,11 @@ class RegisterWire final : public Wire {
       if (!body.has_value()) return taken;
       const std::optional<host::Response> response = host::ParseResponse(*body);
       if (!response.has_value()) return -1;
-      emit(response->id, Counts(*response) ? PutEnd::kAcknowledged : PutEnd::kRefused);
+      emit(response->id, response->result == host::Result::kOk ? PutEnd::kAcknowledged : PutEnd::kRefused);
       in.remove_prefix(consumed);
       taken += static_cast<int64_t>(consumed);
     }
   }
-
-  void CountOnlyLaterLeaders() override { epoch_floor_ = epoch_seen_; }
-
- private:
-  // A host that passes writes on to its leader names their epoch.
-  bool Counts(const host::Response& response) {
-    if (response.result != host::Result::kOk) return false;
-    int32_t epoch = 0;
-    if (!absl::SimpleAtoi(response.payload, &epoch)) return true;
-    epoch_seen_ = std::max(epoch_seen_, epoch);
-    return epoch > epoch_floor_;
-  }
-
-  int32_t epoch_seen_ = -1;
-  int32_t epoch_floor_ = -1;
 };
 
 }  // namespace

@@ -92,7 +92,7 @@ class Tabulator {
 
   void MainTable() {
     table_.name = "compare";
-    table_.caption = "The same work on each; milliseconds are medians. quorate: Write, through a socket";
+    table_.caption = "The same work on each; milliseconds are medians. quorate: a Write for each turn of its loop";
     table_.columns = {"work"};
     for (const Contender& contender : contenders_) table_.columns.push_back(contender.title);
     table_.columns.push_back("quorate in process");
@@ -121,6 +121,7 @@ class Tabulator {
     const auto p99 = [](const CommitResult& r) { return static_cast<double>(r.latency.Percentile(99)) / 1e6; };
     const auto rate = [](const CommitResult& r) { return r.ops_per_s(); };
     const auto cpu = [](const CommitResult& r) { return r.cpu_ms_per_1000(); };
+    const auto machine = [](const CommitResult& r) { return r.machine_cpu_ms_per_1000(); };
     const auto cell = [this](int callers, size_t bytes, const std::function<double(const CommitResult&)>& of) {
       return [this, callers, bytes, of](const std::string& name) { return Cell(name, callers, bytes, of); };
     };
@@ -130,14 +131,18 @@ class Tabulator {
       Row(absl::StrCat("1000 callers, ", bytes, " B: ops/s"), cell(1000, bytes, rate),
           InProcess(absl::StrCat("1000.", bytes, ".ops_per_s")));
     }
+    Row("4 callers, 1 MB: ops/s", cell(kLargeRecords.callers, kLargeRecords.bytes, rate));
     Row("256 callers, 100 B: p99, ms", cell(256, 100, p99), InProcess("256.100.p99_us", 1e-3));
     Row("servers' CPU per 1000 commits, 1 caller, ms", cell(1, 100, cpu), InProcess("1.100.cpu_ms_per_1000"));
     Row("servers' CPU per 1000 commits, 1000 callers, ms", cell(1000, 100, cpu), InProcess("1000.100.cpu_ms_per_1000"));
+    Row("the machine's CPU per 1000 commits, 1 caller, ms", cell(1, 100, machine));
+    Row("the machine's CPU per 1000 commits, 1000 callers, ms", cell(1000, 100, machine));
   }
 
   void MemoryAndStartRows() {
     Row(absl::StrCat("memory of the three nodes after ", plan_.entries, " entries over ", plan_.keys, " keys, MiB"),
         Each([](const Measurements& m) { return m.rss_mib; }));
+    Row("of that, private memory, MiB", Each([](const Measurements& m) { return m.private_mib; }));
     Row("cold start → first write, ms", Each([](const Measurements& m) { return Median(m.start_ms); }));
     Row(absl::StrCat("restart of all three after SIGKILL, ", plan_.entries, " entries → first write, ms"),
         Each([](const Measurements& m) { return Median(m.restart_ms); }));
@@ -146,8 +151,9 @@ class Tabulator {
   // Every cell of every contender, and the latencies as a chart.
   void Commits() {
     bench::Table table{"commit",
-                       "Closed loop, one client program with several connections to the leader, random of 1000 keys",
-                       {"system", "callers", "bytes", "p50 ms", "p90 ms", "p99 ms", "ops/s", "CPU ms per 1000"},
+                       "Closed loop, one client program with several connections to the leader, random keys",
+                       {"system", "callers", "bytes", "p50 ms", "p90 ms", "p99 ms", "ops/s", "CPU ms per 1000",
+                        "machine's CPU ms per 1000", "disk bytes per commit"},
                        {}};
     bench::Chart chart{"latency_256_100",
                        "256 callers, 100 B: latency of a write",
@@ -165,17 +171,21 @@ class Tabulator {
         const auto ms = [&result = result](double p) {
           return static_cast<double>(result.latency.Percentile(p)) / 1e6;
         };
-        table.rows.push_back(
-            {contender.title, callers, bytes, ms(50), ms(90), ms(99), result.ops_per_s(), result.cpu_ms_per_1000()});
+        table.rows.push_back({contender.title, callers, bytes, ms(50), ms(90), ms(99), result.ops_per_s(),
+                              result.cpu_ms_per_1000(), result.machine_cpu_ms_per_1000(),
+                              result.disk_bytes_per_commit()});
         const std::string prefix = absl::StrCat("compare.", contender.name, ".commit.", callers, ".", bytes, ".");
         results_.figures[prefix + "p50_us"] = ms(50) * 1e3;
         results_.figures[prefix + "p99_us"] = ms(99) * 1e3;
         results_.figures[prefix + "ops_per_s"] = result.ops_per_s();
         results_.figures[prefix + "cpu_ms_per_1000"] = result.cpu_ms_per_1000();
+        results_.figures[prefix + "machine_cpu_ms_per_1000"] = result.machine_cpu_ms_per_1000();
         if (callers == 256 && bytes == 100) chart.lines.push_back({contender.title, result.latency.Cdf()});
       }
       if (measurements->rss_mib.has_value()) {
         results_.figures[absl::StrCat("compare.", contender.name, ".rss_mib")] = *measurements->rss_mib;
+        results_.figures[absl::StrCat("compare.", contender.name, ".private_mib")] =
+            measurements->private_mib.value_or(0);
       }
     }
     results_.tables.push_back(std::move(table));

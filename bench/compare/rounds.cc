@@ -32,10 +32,6 @@ class Round {
   absl::Status RunDefault() {
     if (absl::Status s = StartFresh(Tuning::kDefault); !s.ok()) return s;
     if (absl::Status s = Commits(); !s.ok() || contender_.commits_only) return s;
-    // A killed process frees its memory before its sockets close, so the commit cells would lengthen the failovers.
-    if (!plan_.cells.empty() && plan_.kills + plan_.pauses + plan_.transfers > 0) {
-      if (absl::Status s = StartFresh(Tuning::kDefault); !s.ok()) return s;
-    }
     if (absl::Status s = Failovers(Fault::kKill, "kill.default", plan_.kills); !s.ok()) return s;
     if (absl::Status s = Failovers(Fault::kPause, "pause.default", plan_.pauses); !s.ok()) return s;
     return Transfers();
@@ -62,6 +58,7 @@ class Round {
     const absl::StatusOr<bench::Usage> usage = system_->TotalUsage();
     if (!usage.ok()) return usage.status();
     out_.rss_mib = static_cast<double>(usage->rss_bytes) / (1 << 20);
+    out_.private_mib = static_cast<double>(usage->private_bytes) / (1 << 20);
     for (int i = 0; i < plan_.restarts; ++i) {
       system_->KillAll();
       const absl::StatusOr<absl::Duration> took = RunStart(*system_, absl::StrCat("restart-", i));
@@ -112,7 +109,8 @@ class Round {
     if (!leader.ok()) return leader.status();
     const std::unique_ptr<PutClient> client = system_->Connect({*leader}, std::min(cell.callers, plan_.connections));
     if (absl::Status s = MakeKeys(*client); !s.ok()) return s;
-    return RunClosedLoop(*system_, *client, cell, absl::Seconds(plan_.seconds / 4), absl::Seconds(plan_.seconds));
+    const absl::Duration length = std::min(absl::Seconds(plan_.seconds), cell.length_max);
+    return RunClosedLoop(*system_, *client, cell, length / 4, length);
   }
 
   absl::Status Failovers(Fault fault, const std::string& name, int trials) {
@@ -162,7 +160,7 @@ Plan QuickPlan() {
   plan.entries = 20'000;
   plan.keys = 2'000;
   plan.restarts = 1;
-  plan.cells = {{1, 100}, {256, 100}, {1000, 100}, {1000, 1024}};
+  plan.cells = {{1, 100}, {256, 100}, {1000, 100}, {1000, 1024}, kLargeRecords};
   return plan;
 }
 

@@ -4,7 +4,7 @@
 #
 #   bench/compare/run.sh --install            installs the peers from Debian first; then the full run (an hour)
 #   bench/compare/run.sh --quick              the same table from fewer trials, in under ten minutes
-#   bench/compare/run.sh --only quorate,etcd  only these: quorate, etcd, zookeeper, craft, nuraft
+#   bench/compare/run.sh --only quorate,etcd  only these: quorate, quorate_each, etcd, zookeeper, craft, nuraft
 #   bench/compare/run.sh --nuraft FOLDER      NuRaft's source folder, in which you have built build/libnuraft.a
 #   bench/compare/run.sh --out results        writes index.html, compare.md, compare.json, SVGs there (default: build/compare)
 #

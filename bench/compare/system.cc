@@ -145,6 +145,7 @@ std::vector<Contender> AllContenders(const std::string& programs) {
           CRaftContender(programs),
           NuRaftContender(programs),
           QuorateContender(programs),
+          QuorateEachContender(programs),
           QuorateGrpcPeersContender(programs),
           QuorateGrpcContender(programs, ProposalMode::kUnary),
           QuorateGrpcContender(programs, ProposalMode::kStream)};

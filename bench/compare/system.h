@@ -108,12 +108,15 @@ Contender ZooKeeperContender();
 Contender CRaftContender(const std::string& programs);
 // `settings` are flags of its host, without the dashes: "threads=2 stream=64".
 Contender NuRaftContender(const std::string& programs, const std::string& settings = "");
-Contender QuorateContender(const std::string& programs);
-// Another build of quorate's host.
+// Its host makes one Write of the requests of a turn of its loop. `settings` are as for NuRaft.
+Contender QuorateContender(const std::string& programs, const std::string& settings = "");
+// The same host, with a Write for each request.
+Contender QuorateEachContender(const std::string& programs);
+// Another build of that host.
 Contender BaselineContender(const std::string& program);
-// The same host, with gRPC instead of TCP between its members.
+// bench/host, with gRPC instead of TCP between its members.
 Contender QuorateGrpcPeersContender(const std::string& programs);
-// The same host, through quorate's own service and client library.
+// bench/host, through quorate's own service and client library.
 Contender QuorateGrpcContender(const std::string& programs, ProposalMode mode);
 
 // The first of `paths` that is there; empty if none is.

@@ -25,9 +25,6 @@ class TcpClient final : public PutClient {
   void Put(uint64_t token, absl::string_view key, absl::string_view value) override;
   void Create(uint64_t token, absl::string_view key, absl::string_view value) override;
   void Poll(absl::Duration limit, PutSink* sink) override;
-  void CountOnlyLaterLeaders() override {
-    for (const auto& lane : lanes_) lane->wire->CountOnlyLaterLeaders();
-  }
 
  private:
   struct Lane {

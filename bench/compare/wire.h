@@ -27,8 +27,6 @@ class Wire {
   virtual void Create(uint64_t token, absl::string_view key, absl::string_view value, std::string* out) = 0;
   // Takes the whole answers at the beginning of `in`; returns how many bytes they are. -1: nonsense.
   virtual int64_t Take(absl::string_view in, Emit emit) = 0;
-  // See PutClient.
-  virtual void CountOnlyLaterLeaders() {}
 };
 using WireFactory = std::function<std::unique_ptr<Wire>()>;
 

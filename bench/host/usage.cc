@@ -36,6 +36,7 @@ Usage& Usage::operator+=(const Usage& other) {
   cpu_ms += other.cpu_ms;
   disk_bytes += other.disk_bytes;
   rss_bytes += other.rss_bytes;
+  private_bytes += other.private_bytes;
   return *this;
 }
 
@@ -55,7 +56,17 @@ absl::StatusOr<Usage> ReadUsage(pid_t pid) {
   usage.cpu_ms = static_cast<double>(user + system) * 1000 / static_cast<double>(::sysconf(_SC_CLK_TCK));
   usage.disk_bytes = NumberAfter(ReadProc(pid, "io"), "\nwrite_bytes: ");
   usage.rss_bytes = pages * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  uint64_t mapped = 0, resident = 0, shared = 0;
+  std::istringstream(ReadProc(pid, "statm")) >> mapped >> resident >> shared;
+  usage.private_bytes = (resident - shared) * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
   return usage;
+}
+
+double ReadMachineCpuMs() {
+  std::string name;
+  uint64_t user = 0, nice = 0, system = 0, idle = 0, iowait = 0, irq = 0, softirq = 0;
+  std::ifstream("/proc/stat") >> name >> user >> nice >> system >> idle >> iowait >> irq >> softirq;
+  return static_cast<double>(user + nice + system + irq + softirq) * 1000 / static_cast<double>(::sysconf(_SC_CLK_TCK));
 }
 
 }  // namespace quorate::bench

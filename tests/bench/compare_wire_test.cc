@@ -36,20 +36,13 @@ int64_t Take(Wire& wire, const std::string& in, EndList* ends) {
   return wire.Take(in, [ends](uint64_t token, PutEnd end) { ends->emplace_back(token, end); });
 }
 
-TEST_CASE("A write that a follower has passed to the old leader doesn't end a transfer") {
-  const auto wire = NewRegisterWire();
-  const auto end_of = [&wire](const char* epoch) {
-    std::string in;
-    host::AppendResponse(1, host::EncodeOutcome(host::Result::kOk, epoch), &in);
-    EndList ends;
-    Take(*wire, in, &ends);
-    return ends.at(0).second;
-  };
-  CHECK(end_of("7") == PutEnd::kAcknowledged);
-  wire->CountOnlyLaterLeaders();
-  CHECK(end_of("7") == PutEnd::kRefused);
-  CHECK(end_of("8") == PutEnd::kAcknowledged);
-  CHECK(end_of("") == PutEnd::kAcknowledged);
+TEST_CASE("Only a register host's success acknowledges a write") {
+  std::string in;
+  host::AppendResponse(1, host::EncodeRefusal(host::Result::kNotApplied, {kNoNode, "it doesn't lead"}), &in);
+  host::AppendResponse(2, host::EncodeOutcome(host::Result::kOk, ""), &in);
+  EndList ends;
+  CHECK(Take(*NewRegisterWire(), in + "\1", &ends) == std::ssize(in));
+  CHECK(ends == EndList{{1, PutEnd::kRefused}, {2, PutEnd::kAcknowledged}});
 }
 
 TEST_CASE("ZooKeeper is greeted with a request for a new session") {
