@@ -114,8 +114,8 @@ class Shard {
 
   // ---- For replicated topics: on a follower ----
 
-  // Returns the bytes that tell the leader that this replica's log is durable, and ends at `end`. A replica that
-  // doesn't acknowledge is not ready, and stays out of the ISR.
+  // Returns the bytes that tell the leader that this replica's log is durable, and ends at `end`. Call it from
+  // OnFollow on, even for an empty log. Until then, a member of the ISR holds up all commits, and others stay outside.
   [[nodiscard]] virtual absl::StatusOr<std::string> Acknowledge(LogPosition end) const = 0;
 
   // ---- For replicated topics: on any replica ----

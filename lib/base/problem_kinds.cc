@@ -20,6 +20,9 @@ constexpr char kMakeRoom[] = "Enlarge the disk, delete topics, or lower their re
 constexpr char kPublishKeys[] =
     "Let the issuer publish its keys, or correct sasl.oauthbearer.jwks.endpoint.url. Restart no other node until then";
 constexpr char kRestartPlane[] = "Restart the application, or raise data_plane_stall";
+constexpr char kAcknowledge[] =
+    "Let each follower call Shard::Acknowledge from OnFollow on and after each append, and let the leader pass those "
+    "bytes to Shard::Report. If they do, check their connection";
 constexpr char kStopNoOther[] = "Wait, and stop no other member meanwhile";
 constexpr char kReplaceCertificate[] =
     "Replace the key store or trust store file; the node loads the new file within seconds, or logs why it can't";
@@ -82,6 +85,9 @@ constexpr ProblemKind kOfNodes[] = {
     {"data_plane_hangs", kWarning, kNothing, kRestartPlane},
     {"data_plane_hangs/stopped", kError, kNothing, "End the process"},
     {"shard_failed", kWarning, kNothing, "Remove the cause in the application; the partition is tried again by itself"},
+    {"follower_silent", kWarning, kNextStop, kAcknowledge},
+    {"follower_silent/new", kNotice, kNextStop, kStopNoOther},
+    {"follower_silent/outside", kNotice, kNothing, kAcknowledge},
     {"broker_fenced", kWarning, kNothing, "Start it again"},
     {"broker_silent", kWarning, kNextStop,
      "Check that the broker is running, and that its advertised.listeners can be reached"},

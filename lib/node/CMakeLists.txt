@@ -6,7 +6,7 @@ quorate_room(cluster
   SOURCES key_service.cc metadata_applier.cc publisher_hub.cc ../cluster/data_plane/hosted_shard.cc
           ../cluster/data_plane/lease_renewer.cc ../cluster/data_plane/messenger.cc
           ../cluster/data_plane/plane_threads.cc ../cluster/data_plane/shard_context.cc
-          ../cluster/data_plane/shard_failures.cc
+          ../cluster/data_plane/shard_failures.cc ../cluster/data_plane/silent_followers.cc
   COLD_SOURCES broker_role.cc broker_settings.cc first_format.cc networks.cc node.cc node_impl.cc node_ports.cc
           protocol_server.cc status_board.cc cluster_member.cc declared_topics.cc member_adapters.cc member_plan.cc
           topic_router.cc worker_id_request.cc ../cluster/auth/access_control.cc ../cluster/auth/node_tls.cc

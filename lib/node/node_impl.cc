@@ -291,7 +291,7 @@ NodeHealth::Sources NodeImpl::SourcesForHealth() {
       problems = data_->Problems();
       for (const BoundListener& port : ports_.listeners) AppendProblems(ProblemsOfListener(*port.listener), &problems);
       AppendProblems(hub_.Problems(), &problems);
-      if (shards_ != nullptr) AppendProblems(shards_->OverdueWaits(), &problems);
+      if (shards_ != nullptr) AppendProblems(shards_->Waits(), &problems);
     });
     const std::lock_guard<std::mutex> lock(life_);
     if (shards_ != nullptr) AppendProblems(shards_->Problems(), &problems);

@@ -195,10 +195,11 @@ void HostedShard::Complete(const std::vector<partition::Finished>& finished) {
     absl::Status result;
     if (one.error == wire::kNotLeaderOrFollower) result = Superseded(Outcome::kUnknown);
     if (one.error == wire::kRequestTimedOut) {
-      result = MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
-                         absl::StrCat(topic(), "-", id_.partition, " is committed up to ",
-                                      replica_->high_watermark().value(), " of ", one.offset.value(), ", with ",
-                                      info_.isr.size(), " replica(s) in sync and min.insync.replicas=", min_isr_));
+      result = MakeError(
+          Reason::kDeadlineExceeded, Outcome::kUnknown,
+          absl::StrCat(topic(), "-", id_.partition, " is committed up to ", replica_->high_watermark().value(), " of ",
+                       one.offset.value(), ", with ", info_.isr.size(),
+                       " replica(s) in sync and min.insync.replicas=", min_isr_, DescribeSilence()));
     }
     context_->CallForShard(shared_from_this(), "a commit's completion",
                            [done = std::move(completions_.extract(one.token).mapped()), result]() mutable {
@@ -233,8 +234,13 @@ void HostedShard::Update(const ShardTopic& topic, PartitionInfo info, std::vecto
     if (leads()) lease_nanos_ = absl::ToInt64Nanoseconds(topic.lease);
     min_isr_ = topic.min_isr;
     partition_count_ = topic.partition_count;
+    for (const NodeId member : info_.isr) {
+      if (!info.InIsr(member)) heard_[member].has_left = true;
+    }
     info_ = std::move(info);
     if (replica_ == nullptr) return absl::OkStatus();
+    peers_ = peers;
+    ListSilent();
     // Nothing may commit under one of the two changes without the other. The ELR relies on the minimum.
     replica_->SetMinInsyncReplicas(now, INT32_MAX, out);
     replica_->OnAssignment(now, info_, std::move(peers), out);
@@ -268,9 +274,30 @@ void HostedShard::Supersede() {
   const MutexLock lock(mutex_);
   if (!is_current_.exchange(false)) return;
   last_confirmed_.Store(context_->confirmed.Load());
+  if (replica_ != nullptr) ListSilent();
   std::vector<partition::Finished> failed;
   waiting_.FailAll(wire::kNotLeaderOrFollower, &failed);
   Complete(failed);
+}
+
+// ---- Silent followers ----
+
+std::vector<SilentFollower> HostedShard::FindSilent() const {
+  std::vector<SilentFollower> silent;
+  for (const partition::Peer& peer : peers_) {
+    const Heard heard = heard_.contains(peer.id) ? heard_.at(peer.id) : Heard();
+    const bool is_in_isr = info_.InIsr(peer.id);
+    if (is_current_ && peer.active && (heard.epoch < peer.epoch || (heard.has_left && !is_in_isr)))
+      silent.push_back({peer.id, is_in_isr});
+  }
+  return silent;
+}
+
+void HostedShard::ListSilent() { context_->silent_followers.Set(id_, topic(), silent_since(), FindSilent()); }
+
+std::string HostedShard::DescribeSilence() const {
+  const std::vector<SilentFollower> silent = FindSilent();
+  return silent.empty() ? "" : "; " + silent.front().Describe();
 }
 
 // ---- The lease ----
@@ -376,7 +403,7 @@ absl::Status HostedShard::CheckWritable() const {
                     .outcome = Outcome::kNotApplied,
                     .kafka_error = kafka_errors::kNotEnoughReplicas},
                    absl::StrCat(topic(), "-", id_.partition, " has ", info_.isr.size(),
-                                " replica(s) in sync, and min.insync.replicas is ", min_isr_));
+                                " replica(s) in sync, and min.insync.replicas is ", min_isr_, DescribeSilence()));
 }
 
 // Every report implies the appends before it, whichever of them comes first.
@@ -457,6 +484,8 @@ absl::StatusOr<FollowerProgress> HostedShard::Report(absl::string_view acknowled
     replica_->OnFollowerFetch(now, fetch, out);
     lacks_records = replica_->role() != partition::Replica::Role::kLeader;
     if (!plan.diverging.has_value()) NotifyIfDue(now, fetch);
+    const Heard heard{ack->broker_epoch};
+    if (!plan.diverging.has_value() && std::exchange(heard_[ack->replica], heard) != heard) ListSilent();
     if (ConfirmRemoval().has_value()) out->isr = true;
     return lacks_records ? Superseded(Outcome::kNotApplied) : absl::OkStatus();
   });

@@ -106,6 +106,12 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
     Offset committed;
     Instant at;
   };
+  // A follower's last acknowledgement that has counted.
+  struct Heard {
+    BrokerEpoch epoch = kNoBrokerEpoch;
+    bool has_left = false;  // the ISR, since then
+    friend bool operator==(const Heard&, const Heard&) = default;
+  };
 
   // Runs `event` with the lock held, unless the shard is superseded, and then performs its effects.
   absl::Status Handle(Event event);
@@ -117,6 +123,10 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   [[nodiscard]] bool CanJudge(Epoch last_epoch, Offset committed) const QUORATE_REQUIRES(mutex_);
   [[nodiscard]] std::optional<partition::IsrProposal> ConfirmRemoval() const QUORATE_REQUIRES(mutex_);
   void NotifyIfDue(Instant now, const partition::FollowerFetch& accepted) QUORATE_REQUIRES(mutex_);
+  // The running followers that haven't acknowledged to this leader, or not since they restarted or left the ISR.
+  [[nodiscard]] std::vector<SilentFollower> FindSilent() const QUORATE_REQUIRES(mutex_);
+  void ListSilent() QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] std::string DescribeSilence() const QUORATE_REQUIRES(mutex_);
   // Gives up the replica's place. `cause` is a literal.
   absl::Status Withdraw(absl::string_view cause);
   void Complete(const std::vector<partition::Finished>& finished) QUORATE_REQUIRES(mutex_);
@@ -149,6 +159,8 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   std::unique_ptr<partition::Replica> replica_ QUORATE_GUARDED_BY(mutex_);  // of a replicated leader
   LogPosition began_ QUORATE_GUARDED_BY(mutex_);                            // the end of that leader's first log
   std::map<NodeId, SentNotice> notices_ QUORATE_GUARDED_BY(mutex_);         // the last to each follower
+  std::vector<partition::Peer> peers_ QUORATE_GUARDED_BY(mutex_);
+  std::map<NodeId, Heard> heard_ QUORATE_GUARDED_BY(mutex_);
   partition::WaitingWrites waiting_ QUORATE_GUARDED_BY(mutex_);
   std::map<uint64_t, Done> completions_ QUORATE_GUARDED_BY(mutex_);  // by the tokens of waiting_
   uint64_t last_completion_ QUORATE_GUARDED_BY(mutex_) = 0;

@@ -19,6 +19,7 @@
 #include "base/stoppable_executor.h"
 #include "cluster/data_plane/lease.h"
 #include "cluster/data_plane/plane_threads.h"
+#include "cluster/data_plane/silent_followers.h"
 #include "cluster/replication/isr_proposals.h"
 #include "cluster/replication/replication_context.h"
 #include "quorate/data_plane.h"
@@ -54,6 +55,7 @@ struct ShardContext : broker::ReplicationContext {
   // When the newest read barrier was sent whose metadata the table has acted on. All leases count from then.
   SharedMoment confirmed{Moment::Never()};
   std::atomic<int64_t> renewals{0};
+  SilentFollowers silent_followers;
 };
 
 // The errors of the public calls.

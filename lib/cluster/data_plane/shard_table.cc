@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
+#include "base/recent_problems.h"
 #include "cluster/data_plane/guards.h"
 #include "controller/configs.h"
 #include "metadata/hosting.h"
@@ -20,8 +21,6 @@ constexpr char kPlaneStuck[] = "data_plane_stuck";
 // A stop gives each call this long, whatever its deadline.
 constexpr absl::Duration kLastCallMax = absl::Seconds(1);
 constexpr absl::Duration kHandOverPoll = absl::Milliseconds(2);
-// The manual asks a follower for an acknowledgement about every second.
-constexpr absl::Duration kFollowerSilenceMin = absl::Seconds(2);
 constexpr absl::Duration kReleasePatience = absl::Seconds(2);
 // After its last renewal, a drain may still use up the default lease.
 constexpr absl::Duration kDrainPatience = absl::Seconds(5);
@@ -346,8 +345,11 @@ std::vector<HealthProblem> ShardTable::Problems() const {
   return problems;
 }
 
-std::vector<HealthProblem> ShardTable::OverdueWaits() const {
-  return is_stopped_ ? std::vector<HealthProblem>() : waits_.Problems(parts_.clock->Now());
+std::vector<HealthProblem> ShardTable::Waits() const {
+  if (is_stopped_) return {};
+  std::vector<HealthProblem> problems = waits_.Problems(parts_.clock->Now());
+  AppendProblems(context_->silent_followers.Problems(parts_.clock->Now()), &problems);
+  return problems;
 }
 
 void ShardTable::CollectMetrics(MetricsBuilder* out) const {

@@ -82,8 +82,8 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   [[nodiscard]] std::string DescribeHang() const;
   // The first few of the data plane's present problems.
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
-  // What the whole cluster should hear of: partitions that have waited too long for a lease.
-  [[nodiscard]] std::vector<HealthProblem> OverdueWaits() const;
+  // What the whole cluster should hear of: partitions that wait for a follower, or too long for a lease.
+  [[nodiscard]] std::vector<HealthProblem> Waits() const;
   void CollectMetrics(MetricsBuilder* out) const;
   // Runs `done` once, when the application has released all that the controller has moved away.
   void AwaitHandOvers(Instant deadline, absl::AnyInvocable<void(absl::Status) &&> done);

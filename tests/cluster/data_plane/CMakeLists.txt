@@ -1,4 +1,5 @@
 quorate_test(shards PROGRAM node SOURCES failure_test.cc hand_over_test.cc
   ../../node/cluster_member_test.cc ../sharded_state/raft_plane_test.cc ../sharded_state/keyed_calls_test.cc invariants_test.cc
-  log_memory_test.cc lost_logs_test.cc ownership_test.cc placement_test.cc ../sharded_state/probes_test.cc replication_test.cc TIMEOUT 600)
+  log_memory_test.cc lost_logs_test.cc ownership_test.cc placement_test.cc ../sharded_state/probes_test.cc replication_test.cc
+  silent_followers_test.cc TIMEOUT 600)
 quorate_test(shard_recovery PROGRAM node SOURCES ../sharded_state/shard_recovery_test.cc ../sharded_state/partition_states_test.cc)

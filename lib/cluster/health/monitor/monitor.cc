@@ -204,6 +204,8 @@ std::vector<HealthProblem> Monitor::SurveyNow(absl::Duration patience) {
   const QuorumDescription quorum = sources_.node->DescribeQuorum();
   const MetadataImagePtr image = sources_.node->image();
   http::ClusterFacts facts = OwnFacts(quorum);
+  // A notice may hold up the next stop too.
+  const auto find = [&facts] { return http::FindProblems(facts, HealthSeverity::kNotice); };
   facts.brokers = BrokersOf(*image);
   // A worker has no copy, and needn't accept connections.
   std::erase_if(facts.brokers, [&image](const http::BrokerFacts& broker) {
@@ -212,16 +214,16 @@ std::vector<HealthProblem> Monitor::SurveyNow(absl::Duration patience) {
   const auto is_other = [this](const http::BrokerFacts& broker) { return broker.id != options_.id && !broker.fenced; };
   const bool is_alone =
       options_.is_controller && quorum.voters.size() == 1 && std::ranges::none_of(facts.brokers, is_other);
-  if (const MutexLock lock(mutex_); !has_sockets_ || is_alone) return http::FindProblems(facts);
+  if (const MutexLock lock(mutex_); !has_sockets_ || is_alone) return find();
   const SurveyTarget target = ChooseSurveyTarget(*image, options_, quorum.leader_endpoint);
   const absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::CreateTcp(SurveyOptions(target, patience));
-  if (!admin.ok()) return http::FindProblems(facts);
+  if (!admin.ok()) return find();
   http::ClusterFacts survey{.brokers = facts.brokers};
   if (absl::StatusOr<QuorumDescription> led = (*admin)->DescribeQuorum(); led.ok()) survey.quorum = *std::move(led);
   if (target.problem.empty()) facts.reached = SurveyListedBrokers(**admin, &survey);
   if (survey.quorum.has_value()) facts.reached.Update(SurveyControllers(**admin, &survey));
   AddSurveyedFacts(survey, quorum, facts);
-  return http::FindProblems(facts);
+  return find();
 }
 
 // ---- Snapshots ----
