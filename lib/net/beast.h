@@ -20,6 +20,11 @@
 #define BOOST_NO_USER_CONFIG
 #endif
 
+// Boost 1.74 would use std::result_of, which libc++ lacks in C++20.
+#ifndef BOOST_ASIO_HAS_STD_INVOKE_RESULT
+#define BOOST_ASIO_HAS_STD_INVOKE_RESULT 1
+#endif
+
 #define boost quorate_boost
 
 #include <boost/beast/http/empty_body.hpp>

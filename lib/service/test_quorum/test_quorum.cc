@@ -50,7 +50,8 @@ class ReservedPort {
 
   absl::StatusOr<Endpoint> Reserve() {
     Endpoint address{"CONTROLLER", "127.0.0.1", 0};
-    const absl::StatusOr<int> bound = net::Bind(address);
+    // macOS and FreeBSD let the member bind the port only if its address differs from this one. Nothing listens here.
+    const absl::StatusOr<int> bound = net::Bind({address.listener, "0.0.0.0", 0});
     if (!bound.ok()) return bound.status();
     socket_ = *bound;
     const int on = 1;

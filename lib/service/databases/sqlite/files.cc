@@ -57,11 +57,11 @@ absl::Status SqliteFiles::Connect() {
   db_ = *std::move(opened);
   const bool is_new = SqliteNumber(db(), "PRAGMA page_count") == 0;
   // With these pragmas a commit is atomic, and doesn't wait for the disk. With Debian's default for secure_delete, a
-  // deletion would first need as much space as it frees.
+  // deletion would first need as much space as it frees. Without fullfsync, macOS may reorder a checkpoint's writes.
   const absl::Status set = ExecSqlite(
       db(), absl::StrCat(is_new ? "PRAGMA auto_vacuum = INCREMENTAL;" : "",
                          "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 67108864;"
-                         "PRAGMA secure_delete = FAST;"
+                         "PRAGMA secure_delete = FAST; PRAGMA fullfsync = ON;"
                          "CREATE TABLE IF NOT EXISTS quorate_note (id INTEGER PRIMARY KEY, note BLOB)"));
   if (!set.ok()) return absl::InternalError(absl::StrCat(set.message(), ", in ", directory_, kSqliteFile));
   const auto refuse = [](void* may_commit) { return *static_cast<bool*>(may_commit) ? 0 : 1; };
