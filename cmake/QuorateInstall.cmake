@@ -6,7 +6,7 @@
 #   bin/quorate                                     the program
 #   libexec/quorate/kafka-tools/kafka-*.sh          links to it under Kafka's names: put this directory into the PATH
 #   share/quorate/proto/quorate/v1/proposals.proto  the service that clients in other languages may speak
-#   share/doc/quorate/                              README, CHANGELOG, LICENSE, docs/
+#   share/doc/quorate/                              README, CHANGELOG, LICENSE, docs/, examples/, and other files that these link to
 #
 # There are three components: `program`, `development` and `documentation`. A build of the program alone can be installed,
 # too; its package then says that the libraries are missing.
@@ -44,7 +44,11 @@ install(FILES ${PROJECT_BINARY_DIR}/quorateConfig.cmake ${PROJECT_BINARY_DIR}/qu
   ${PROJECT_SOURCE_DIR}/cmake/QuorateDependencies.cmake DESTINATION ${package_dir} COMPONENT development)
 install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md ${PROJECT_SOURCE_DIR}/LICENSE
   DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT documentation)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT documentation)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DOCDIR}
+  COMPONENT documentation PATTERN __pycache__ EXCLUDE PATTERN build EXCLUDE)
+cmake_path(ABSOLUTE_PATH CMAKE_INSTALL_DOCDIR BASE_DIRECTORY "\${CMAKE_INSTALL_PREFIX}" OUTPUT_VARIABLE documents)
+install(CODE "include(\"${PROJECT_SOURCE_DIR}/cmake/install_linked_files.cmake\")
+  quorate_install_linked_files(\"${PROJECT_SOURCE_DIR}\" \"${documents}\")" COMPONENT documentation)
 # cmake/reference/run.sh generates it, so that a build needs no Doxygen.
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/build/reference DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT documentation OPTIONAL)
 # For clients in other languages.

@@ -6,6 +6,12 @@ function(docs_test name)
 endfunction()
 
 docs_test(links)
+if(QUORATE_INSTALL)
+  add_test(NAME docs_installed_links
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_links.py ${CMAKE_COMMAND} ${PROJECT_BINARY_DIR})
+  quorate_label(TESTS docs_installed_links LABELS tidy)
+  quorate_timeout(docs_installed_links 120)
+endif()
 docs_test(tables)
 docs_test(snippets ${CMAKE_CXX_COMPILER} "$<TARGET_PROPERTY:absl::status,INTERFACE_INCLUDE_DIRECTORIES>")
 if(TARGET quorate)

@@ -1,9 +1,14 @@
 """Checks the links and anchors of the Markdown pages.
 
 Also checks that docs/README.md lists every page under docs/, and that each page named in a source file exists.
+
+    check_links.py [CMAKE BUILD]      with these, checks only the links of the pages that BUILD installs
 """
 
 import re
+import subprocess
+import sys
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -33,13 +38,13 @@ def links(page: Path) -> Iterator[tuple[Path, str]]:
             yield (page.parent / target).resolve() if target else page, anchor
 
 
-def broken_links() -> Iterator[str]:
-    for page in all_pages():
+def broken_links(root: Path, pages: list[Path]) -> Iterator[str]:
+    for page in pages:
         for target, anchor in links(page):
             if not target.exists():
-                yield f"{page.relative_to(ROOT)} links to {target}, which doesn't exist"
+                yield f"{page.relative_to(root)} links to {target}, which doesn't exist"
             elif anchor and target.suffix == ".md" and anchor not in anchors(target):
-                yield f"{page.relative_to(ROOT)} links to #{anchor}, but {target.relative_to(ROOT)} has no such anchor"
+                yield f"{page.relative_to(root)} links to #{anchor}, but {target.relative_to(root)} has no such anchor"
 
 
 def unlisted_pages() -> Iterator[str]:
@@ -63,5 +68,19 @@ def stale_paths() -> Iterator[str]:
                     yield f"{file.relative_to(ROOT)} names {path}, which doesn't exist"
 
 
+def broken_installed_links(cmake: str, build: str) -> Iterator[str]:
+    with tempfile.TemporaryDirectory() as folder:
+        prefix = Path(folder).resolve()
+        subprocess.run([cmake, "--install", build, "--component", "documentation", "--prefix", prefix],
+                       stdout=subprocess.DEVNULL, check=True)
+        pages = sorted(prefix.rglob("*.md"))
+        if not pages:
+            yield "no page is installed"
+        yield from broken_links(prefix, pages)
+
+
 if __name__ == "__main__":
-    finish([*broken_links(), *unlisted_pages(), *stale_paths()])
+    if sys.argv[1:]:
+        finish(broken_installed_links(*sys.argv[1:]))
+    else:
+        finish([*broken_links(ROOT, all_pages()), *unlisted_pages(), *stale_paths()])
