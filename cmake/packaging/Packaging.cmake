@@ -27,13 +27,14 @@ install(FILES ${packaging}/config/server.properties DESTINATION /etc/quorate PER
   COMPONENT system EXCLUDE_FROM_ALL)
 
 set(CPACK_GENERATOR DEB)
-set(CPACK_PACKAGE_CONTACT "The quorate maintainers")
+set(CPACK_PACKAGE_CONTACT "The quorate maintainers" CACHE STRING "The Maintainer of the Debian packages")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "${PROJECT_DESCRIPTION}")
 set(CPACK_STRIP_FILES ON)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
-set(CPACK_POST_BUILD_SCRIPTS ${packaging}/installed_size.cmake)
+set(CPACK_POST_BUILD_SCRIPTS ${packaging}/debian/finish.cmake)
+get_target_property(CPACK_QUORATE_STATIC_ARCHIVES quorate QUORATE_STATIC_ARCHIVES)
 set(CPACK_COMPONENTS_ALL program documentation system development)
 foreach(component PROGRAM DOCUMENTATION SYSTEM)
   set(CPACK_COMPONENT_${component}_GROUP server)
@@ -51,9 +52,10 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libquorate-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Headers and libraries to embed a Raft quorum or a Kafka broker.")
+# debian/finish.sh adds the versions of the C++ libraries.
 # protobuf-compiler-grpc is listed because gRPC's CMake package fails to load without gRPC's compiler plugins.
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-  pkg-config libabsl-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc zlib1g-dev libsnappy-dev
+  pkgconf libabsl-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc zlib1g-dev libsnappy-dev
   liblz4-dev libzstd-dev libre2-dev libssl-dev libjansson-dev)
 if(QUORATE_ISAL)
   string(APPEND CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS ", libisal-dev")

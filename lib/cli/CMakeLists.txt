@@ -71,6 +71,8 @@ set_target_properties(quorate PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY
 if(BUILD_SHARED_LIBS)
   file(RELATIVE_PATH libraries /prefix/${CMAKE_INSTALL_BINDIR} /prefix/${CMAKE_INSTALL_LIBDIR})
   set_property(TARGET quorate APPEND PROPERTY INSTALL_RPATH $ORIGIN/${libraries})
-elseif(NOT QUORATE_SANITIZE)
-  set_target_properties(quorate PROPERTIES RULE_LAUNCH_LINK ${PROJECT_SOURCE_DIR}/cmake/link_static.sh)
+elseif(QUORATE_STATIC_GRPC AND NOT QUORATE_SANITIZE)
+  set(archives ${CMAKE_CURRENT_BINARY_DIR}/static_archives.txt)
+  set_target_properties(quorate PROPERTIES QUORATE_STATIC_ARCHIVES ${archives}
+    RULE_LAUNCH_LINK "\"${PROJECT_SOURCE_DIR}/cmake/link_static.sh\" \"${archives}\"")
 endif()

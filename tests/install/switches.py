@@ -29,6 +29,11 @@ class Switches(unittest.TestCase):
         self.project.configure("-DQUORATE_GRPC=OFF", "-DQUORATE_STATUS=OFF", "-DQUORATE_STRICT_DEPENDENCIES=ON")
         self.assertEqual(self.built(r"libquorate_(member|status|cluster)\.a"), {"member"})
 
+    def test_the_program_may_use_shared_grpc(self) -> None:
+        for value, launchers in (("ON", {"link_static.sh"}), ("OFF", set())):
+            self.project.configure(*PRODUCT, f"-DQUORATE_STATIC_GRPC={value}")
+            self.assertEqual(self.built(r"link_static\.sh"), launchers)
+
     def test_only_on_fails_without_the_library(self) -> None:
         # pkg-config knows nothing, and CMake doesn't repeat a search whose result is OFF.
         self.enterContext(mock.patch.dict(os.environ, PKG_CONFIG_LIBDIR=str(new_folder()), PKG_CONFIG_PATH=""))
