@@ -25,8 +25,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      # The workspace belongs to another user than the container's.
-      - run: git config --global --add safe.directory '*'
+      - run: .ci/container
       - run: .ci/run
 
   release:
@@ -36,7 +35,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, seeds, sanitizers, upgrades, outside, debian12, debian13, unprivileged, aarch64]
+        part: [tests, seeds, sanitizers, upgrades, outside, chart, runtimes, posix, ports, workflow, debian12, debian13,
+               unprivileged, aarch64]
     container:
       image: debian:12
       options: --init --privileged -v /dev:/dev
@@ -45,8 +45,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      - run: git config --global --add safe.directory '*'
-      - if: matrix.part == 'unprivileged'
+      - run: .ci/container
+      - if: matrix.part == 'chart' || matrix.part == 'unprivileged'
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

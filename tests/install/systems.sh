@@ -48,3 +48,23 @@ check_unprivileged() {
   in_system guest bench/election/run.sh
   in_system guest examples/three_node_cluster/run.sh
 }
+
+# Runs the job `ci` as GitHub does: as root in a container, with a workspace on the machine's disk that another user owns.
+check_workflow() {
+  local layers=$work/root.layers steps
+  rm -rf --one-file-system "$layers"
+  make_system bookworm
+  # pip trusts only its own list of authorities otherwise.
+  printf '[global]\ncert = /etc/ssl/certs/ca-certificates.crt\n' >"$work/root/etc/pip.conf"
+  mkdir -p "$layers"/{upper,work,host/temp}
+  mv "$work/root/project" "$layers/host"
+  ln -s host/project "$work/root/project"
+  chown -R 1001 "$layers/host"
+  steps=$(sed -n '/^  ci:/,/^$/s/^ *- run: //p' "$root/.github/workflows/ci.yml")
+  [[ $steps == *$'\n'.ci/run ]] || fail "the job doesn't end with .ci/run"
+  local job=(RUNNER_TEMP=/host/temp DEBIAN_FRONTEND=noninteractive prlimit --nofile=1024: sh -exc)
+  in_system root "${job[@]}" "$steps --quick -R '${QUORATE_WAYS_TESTS:-.}'"
+  # Docker's network has no ::1. Downloads need this machine's network, so only a second run is without it.
+  bare_enter --net "$work/root" env -i -C /project HOME=/root PATH=/usr/sbin:/usr/bin QUORATE_WERROR=ON QUORATE_NO_SKIPS=1 \
+    "${job[@]}" 'echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6; .ci/container; tests/run.sh --quick -R transport'
+}

@@ -23,12 +23,14 @@
 #   macos, freebsd, i386   macOS on arm64, FreeBSD on x86-64, and Linux on 32 bits
 #   platforms              for all three, only the libraries that make system calls
 #
-# These ways stand alone. They make a bare system, and need root:
+# These ways stand alone too. They make a bare system, and need root:
 #
 #   debian12, debian13   the election benchmark, the three-node cluster and tests/run.sh, from the last commit;
 #                        debian13 also runs tests/run.sh --full
 #   unprivileged         the first two as a user without root, with conda-forge's packages; needs micromamba
-#   packages             the Debian packages, with durable_counter and the systemd unit
+#   workflow             the steps of GitHub's workflow up to the quick check, on a root that is an overlay;
+#                        QUORATE_WAYS_TESTS may select from that check by a regular expression
+#   packages             the Debian packages, with lintian, durable_counter and the systemd unit
 #
 # Applications are unoptimised: `quorum` takes about 1 CPU minute and `node` about 5. Set QUORATE_WAYS_DIR to a
 # directory to keep the builds between runs.
@@ -43,7 +45,7 @@ fail() {
 }
 has() { [[ +$ways+ == *+$1+* ]]; }
 way='(installed|fetchcontent|conan|shared|posix|conda|aarch64|musl)'
-system='(macos|freebsd|i386|platforms|debian12|debian13|unprivileged|packages)'
+system='(macos|freebsd|i386|platforms|debian12|debian13|unprivileged|workflow|packages)'
 [[ $ways =~ ^($way(\+$way)*|$system)$ && $linked =~ ^(quorum|member|service|cluster|node)$ ]] ||
   fail "usage: $0 WAY[+WAY...] [quorum|member|service|cluster|node]; WAY is $way, or alone $system"
 if has conan && [[ ! $ways =~ ^(conan|conan\+shared|shared\+conan)$ ]]; then fail "conan combines only with shared"; fi
@@ -85,9 +87,11 @@ if [[ $ways =~ ^$system$ ]]; then
     debian12) check_debian bookworm ;;
     debian13) check_debian trixie ;;
     unprivileged) check_unprivileged ;;
+    workflow) check_workflow ;;
     packages)
       setup_packages bare
       "$root/cmake/packaging/build_packages.sh" "$work/packages"
+      "$root/tests/install/inspect_packages.sh" "$work/packages"
       step "trying the packages on a bare system" "$root/tests/install/bare_debian.sh" "$work/packages"
       ;;
   esac

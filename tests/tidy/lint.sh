@@ -29,7 +29,7 @@ mapfile -t shell < <(grep '\.sh$' <<<"$added")
 
 "build/ruff-$ruff_version/bin/ruff" check --quiet "${python[@]}"
 ((${#typed[@]} == 0)) || mypy --strict --cache-dir build/mypy "${typed[@]}"
-shell+=(.ci/run .ci/release)
+shell+=(.ci/container .ci/run .ci/release)
 shellcheck --external-sources --source-path=SCRIPTDIR "${shell[@]}"
 echo "lint: ruff passes on ${#python[@]} files, mypy on ${#typed[@]}, shellcheck on ${#shell[@]}"
 
