@@ -63,7 +63,7 @@ compile_for() {
     i386)
       use_zig x86-linux-gnu.2.36 "$folder/tools"
       options=(-DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=i686 "-DCMAKE_PREFIX_PATH=$prefix"
-        -DQUORATE_{GRPC,CLUSTER,BUILD_TESTS,BUILD_EXAMPLES,BUILD_BENCH}=OFF)
+        -DQUORATE_{GRPC,CLUSTER,BUILD_TESTS,BUILD_EXAMPLES,BUILD_BENCH}"=OFF")
       ;;
   esac
   [[ -d $folder/build ]] || link_dependencies "$prefix" "$sqlite"
@@ -93,6 +93,6 @@ use_musl() {
   fi
   use_zig "$(uname -m)-linux-musl" "$work/tools"
   printf '%s\n' 'set(CMAKE_CXX_STANDARD 20)' "add_subdirectory($sources abseil EXCLUDE_FROM_ALL SYSTEM)" >"$work/vendor.cmake"
-  common+=("${tools[@]}" "-DCMAKE_PROJECT_outside_INCLUDE=$work/vendor.cmake" -DQUORATE_{GRPC,TCP}=OFF
+  common+=("${tools[@]}" "-DCMAKE_PROJECT_outside_INCLUDE=$work/vendor.cmake" -DQUORATE_{GRPC,TCP}"=OFF"
     "-DQUORATE_URL=file://$root" "-DFETCHCONTENT_SOURCE_DIR_QUORATE=$root")
 }
