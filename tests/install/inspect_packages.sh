@@ -46,7 +46,7 @@ check_other_release() {
 
 setup_packages lintian
 # debian/lintian-overrides explains the errors that stay.
-lintian --allow-root --fail-on error --show-overrides --tag-display-limit 4 "$packages"/*.deb
+lintian --allow-root --fail-on error "$packages"/*.deb || setup_fail "lintian has found an error"
 check_notices "$packages"/quorate_*.deb
 check_other_release "$packages"/libquorate-dev_*.deb
 echo "The packages are sound."

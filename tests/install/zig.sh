@@ -92,7 +92,11 @@ use_musl() {
     tar -C "$sources" --strip-components=1 -xf "$sources"/abseil_*.orig.tar.*z
   fi
   use_zig "$(uname -m)-linux-musl" "$work/tools"
-  printf '%s\n' 'set(CMAKE_CXX_STANDARD 20)' "add_subdirectory($sources abseil EXCLUDE_FROM_ALL SYSTEM)" >"$work/vendor.cmake"
+  cat >"$work/vendor.cmake" <<EOF
+set(CMAKE_CXX_STANDARD 20)
+add_subdirectory($sources abseil EXCLUDE_FROM_ALL SYSTEM)
+target_compile_definitions(absl_malloc_internal PRIVATE _LARGEFILE64_SOURCE) # Debian 12's Abseil uses off64_t
+EOF
   common+=("${tools[@]}" "-DCMAKE_PROJECT_outside_INCLUDE=$work/vendor.cmake" -DQUORATE_{GRPC,TCP}"=OFF"
     "-DQUORATE_URL=file://$root" "-DFETCHCONTENT_SOURCE_DIR_QUORATE=$root")
 }

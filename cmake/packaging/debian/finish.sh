@@ -51,8 +51,10 @@ if [[ $name == libquorate-dev ]]; then
   for library in libabsl-dev libgrpc++-dev libprotobuf-dev libre2-dev; do pin_to_installed_release "$library"; done
 fi
 
+maintainer=$(dpkg-deb --field "$package" Maintainer)
+[[ $maintainer == *'>' ]] || maintainer+=' <>' # the changelog's syntax demands the brackets
 printf 'quorate (%s) unstable; urgency=medium\n\n  * See CHANGELOG.md in the package quorate.\n\n -- %s  %s\n' \
-  "$(dpkg-deb --field "$package" Version)" "$(dpkg-deb --field "$package" Maintainer)" \
+  "$(dpkg-deb --field "$package" Version)" "$maintainer" \
   "$(date --utc --rfc-email --date "@${SOURCE_DATE_EPOCH:-$EPOCHSECONDS}")" | gzip -9n >"$documents/changelog.gz"
 find "$tree" -path '*/share/man/*.1' -exec gzip -9n {} +
 install -D -m 644 "$here/lintian-overrides" "$tree/usr/share/lintian/overrides/$name"
