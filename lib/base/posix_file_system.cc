@@ -280,18 +280,19 @@ class PosixFile final : public Recognizable<PosixFile, File> {
   bool is_locked_ = false;
 };
 
+// The kernel destroys a killed process's AIO context before it closes the sockets, which delays a failover by some
+// 30 ms. So only writes to several files at once open the context.
 class PosixDirectIo final : public DirectIo {
  public:
   static absl::StatusOr<std::unique_ptr<DirectIo>> Create() {
     Memory memory(static_cast<char*>(std::aligned_alloc(kHugePageBytes, kBufferBytes)), &std::free);
-    const std::optional<platform::AioContext> context = memory == nullptr ? std::nullopt : platform::OpenAio();
-    if (!context.has_value()) {
-      return absl::UnimplementedError("no asynchronous I/O: " + std::generic_category().message(errno));
-    }
+    if (memory == nullptr) return absl::UnimplementedError("no memory for direct I/O");
     platform::PreferHugePages(memory.get(), kBufferBytes);
-    return std::unique_ptr<DirectIo>(new PosixDirectIo(std::move(memory), *context));
+    return std::unique_ptr<DirectIo>(new PosixDirectIo(std::move(memory)));
   }
-  ~PosixDirectIo() override { platform::CloseAio(context_); }
+  ~PosixDirectIo() override {
+    if (context_.has_value()) platform::CloseAio(*context_);
+  }
   PosixDirectIo(const PosixDirectIo&) = delete;
   PosixDirectIo& operator=(const PosixDirectIo&) = delete;
 
@@ -299,7 +300,7 @@ class PosixDirectIo final : public DirectIo {
 
   absl::Status Attach(File* file) override {
     if (PosixFile::Recognize(file) == nullptr) return absl::UnimplementedError("no direct I/O for a wrapped file");
-    if (was_refused_) return absl::UnimplementedError("the kernel refused a direct write");
+    if (!refusal_.ok()) return refusal_;
     if (RetryOnEintr([&] { return platform::EnableDirectIo(file->descriptor()); }) == 0) return absl::OkStatus();
     const int error = errno;
     const absl::Status status = ErrnoError("enable direct I/O for", PathOf(file), error);
@@ -323,7 +324,8 @@ class PosixDirectIo final : public DirectIo {
       for (size_t i = 0; i < count; ++i) {
         calls[i] = {writes[i].file->descriptor(), writes[i].offset, writes[i].bytes.data(), writes[i].bytes.size()};
       }
-      platform::WriteAndSync(context_, calls.data(), count);
+      if (count > 1) OpenContext();
+      if (context_.has_value()) platform::WriteAndSync(*context_, calls.data(), count);
       for (size_t i = 0; i < count; ++i) {
         if (absl::Status status = Complete(writes[i], calls[i].result); !status.ok()) return status;
       }
@@ -337,11 +339,19 @@ class PosixDirectIo final : public DirectIo {
   static constexpr size_t kHugePageBytes = 2u << 20;
   static constexpr size_t kBufferBytes = 2 * kHugePageBytes;
 
-  PosixDirectIo(Memory memory, platform::AioContext context) : memory_(std::move(memory)), context_(context) {}
+  explicit PosixDirectIo(Memory memory) : memory_(std::move(memory)) {}
 
   static const std::string& PathOf(File* file) { return static_cast<PosixFile*>(file)->path(); }
 
-  // Repeats a write that the kernel didn't start, or cut short. If the kernel refuses direct I/O, for example because
+  // Without a context the files are written one by one, which is slower than the page cache with parallel syncs.
+  void OpenContext() {
+    if (context_.has_value() || !refusal_.ok()) return;
+    context_ = platform::OpenAio();
+    if (context_.has_value()) return;
+    refusal_ = absl::UnimplementedError("no asynchronous I/O: " + std::generic_category().message(errno));
+  }
+
+  // Makes a write that the kernel didn't start, or cut short. If the kernel refuses direct I/O, for example because
   // the device has larger blocks, the write goes through the page cache, and the file stays there. A write that failed
   // is never repeated, because the error may have come from its sync.
   absl::Status Complete(const Write& write, int64_t result) {
@@ -354,15 +364,15 @@ class PosixDirectIo final : public DirectIo {
       const absl::Status again = write.file->WriteAt(write.offset, {write.bytes});
       if (ErrnoOf(again) != EINVAL) return again.ok() ? write.file->Sync() : again;
     }
-    was_refused_ = true;
+    refusal_ = absl::UnimplementedError("the kernel refused a direct write");
     absl::Status status = Detach(write.file);
     if (status.ok()) status = write.file->WriteAt(write.offset, {write.bytes});
     return status.ok() ? write.file->Sync() : status;
   }
 
   const Memory memory_;
-  const platform::AioContext context_;
-  bool was_refused_ = false;
+  std::optional<platform::AioContext> context_;
+  absl::Status refusal_;  // of further files
 };
 
 absl::StatusOr<bool> StatIsDirectory(const std::string& path, bool* exists) {

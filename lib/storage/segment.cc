@@ -216,10 +216,10 @@ void SegmentPreparer::NoteSync(uint64_t bytes) {
 
 // Gives the empty file its blocks, which read as zeros, without writing them. Returns false where that doesn't work.
 bool SegmentPreparer::Allocate(File* file) {
-  if (direct_io_ == nullptr) direct_io_ = files_->NewDirectIo().value_or(nullptr);
-  if (direct_io_ == nullptr || !direct_io_->Attach(file).ok()) return false;
-  const bool is_allocated = direct_io_->Allocate(file, 0, bytes_).ok();
-  return direct_io_->Detach(file).ok() && is_allocated;
+  const std::unique_ptr<DirectIo> io = files_->NewDirectIo().value_or(nullptr);
+  if (io == nullptr || !io->Attach(file).ok()) return false;
+  const bool is_allocated = io->Allocate(file, 0, bytes_).ok();
+  return io->Detach(file).ok() && is_allocated;
 }
 
 std::unique_ptr<File> SegmentPreparer::Take() {

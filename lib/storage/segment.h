@@ -157,7 +157,6 @@ class SegmentPreparer {
   Executor* const executor_;
   std::atomic<bool> stopping_{false};
   std::atomic<uint64_t> bytes_per_sync_{0};
-  std::unique_ptr<DirectIo> direct_io_;  // only Allocate uses it
   bool failed_ = false;                  // the last attempt failed; only Prepare uses it
   std::mutex mutex_;
   bool working_ = false;         // guarded by mutex_

@@ -13,7 +13,9 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <fstream>
 #include <future>
+#include <iterator>
 
 #include "absl/strings/match.h"
 #include "base/descriptor_wait.h"
@@ -132,6 +134,29 @@ TEST_CASE("direct I/O writes to many files at once, and readers of the page cach
     CHECK(ReadAll(*readers[i]) ==
           std::string(2 * kBlock, '\0').replace(offset, kBlock, std::string(writes[i].bytes)).replace(0, 1, "!"));
   }
+}
+
+// Linux maps the ring of each AIO context into the process.
+bool HasAioContext() {
+  std::ifstream maps("/proc/self/maps");
+  return absl::StrContains(std::string(std::istreambuf_iterator<char>(maps), {}), "[aio]");
+}
+
+TEST_CASE("direct I/O to one file at a time needs no AIO context, which would keep a killed process's sockets open") {
+  constexpr size_t kBlock = DirectIo::kBlockBytes;
+  ScratchDirectory scratch;
+  const std::unique_ptr<DirectIo> io = PosixFileSystem()->NewDirectIo().value();
+  const std::unique_ptr<File> file = PosixFileSystem()->Open(scratch.At("a"), OpenMode::kCreate).value();
+  if (const absl::Status attached = io->Attach(file.get()); absl::IsUnimplemented(attached)) {
+    testing::ReportSkipped("direct I/O: " + attached.ToString());
+    return;
+  }
+  REQUIRE(io->Allocate(file.get(), 0, 2 * kBlock).ok());
+  std::fill_n(io->buffer().data(), kBlock, 'x');
+  REQUIRE(io->WriteAndSync({{file.get(), kBlock, {io->buffer().data(), kBlock}}}).ok());
+  CHECK_FALSE(HasAioContext());
+  REQUIRE(io->Detach(file.get()).ok());
+  CHECK(ReadAll(*file) == std::string(kBlock, '\0') + std::string(kBlock, 'x'));
 }
 
 TEST_CASE("a file takes gathered pieces at an offset and gives them back") {
