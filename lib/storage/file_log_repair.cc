@@ -117,10 +117,11 @@ size_t SegmentWith(const RecoveredLog& log, Offset offset) {
   return index;
 }
 
-// Reads through the open file, which outlasts the removal of its name.
+// A file that is still open outlasts the removal of its name. Otherwise a missing file is one gap.
 absl::StatusOr<SegmentMap> MapOpenSegment(const LogPlace& place, const Segment& segment) {
   std::string contents;
-  if (absl::Status read = segment.ReadHead(segment.end_position(), &contents); !read.ok()) return read;
+  const absl::Status read = segment.ReadHead(segment.end_position(), &contents);
+  if (!read.ok() && ReasonOf(read) != Reason::kCorruption) return read;
   contents.resize(segment.end_position());
   absl::StatusOr<SegmentMap> map =
       SegmentMap::Of(place, segment.base(), Bytes::FromString(std::move(contents)), segment.end(), segment.end());
@@ -135,9 +136,11 @@ absl::StatusOr<ScrubStep> ScrubSome(const LogPlace& place, const RecoveredLog& l
   ScrubStep step;
   if (index + 1 < log.segments.size()) step.next = segment.end();
   if (from == segment.base()) {
+    const absl::StatusOr<std::shared_ptr<File>> file = segment.file()->Open();
+    if (ReasonOf(file.status()) == Reason::kCorruption) return ScrubStep{.damage = from, .next = step.next};
+    if (!file.ok()) return file.status();
     // The page cache would hide damage on the device. The pages that appends still need stay.
-    if (const int file = segment.file()->descriptor(); file >= 0)
-      platform::DropCachedPages(file, segment.end_position());
+    if ((*file)->descriptor() >= 0) platform::DropCachedPages((*file)->descriptor(), segment.end_position());
     std::string header;
     if (absl::Status read = segment.ReadHead(SegmentHeader::kBytes, &header); !read.ok()) return read;
     if (!IsSegmentHeaderIntact(header) || !place.files->Exists(segment.path()).value_or(true)) step.damage = from;
@@ -179,6 +182,7 @@ absl::StatusOr<LogSurvey> MendSegment(const LogPlace& place, RecoveredLog* log, 
     absl::StatusOr<std::unique_ptr<Segment>> written = map->Write(place, capacity);
     if (!written.ok()) return *fatal = written.status();
     segment = *std::move(written);
+    if (!is_last) segment->Seal();
     survey.repaired = true;
   }
   for (size_t i = 0; i < map->pieces.size(); ++i) {

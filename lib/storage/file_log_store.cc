@@ -1,6 +1,7 @@
 #include "storage/file_log_store.h"
 
 #include <algorithm>
+#include <iterator>
 #include <mutex>
 #include <utility>
 
@@ -16,6 +17,7 @@ namespace quorate::storage {
 namespace {
 
 constexpr absl::Duration kCheckpointInterval = absl::Seconds(1);
+constexpr absl::Duration kPauseForDescriptor = absl::Milliseconds(50);
 constexpr size_t kPiecesPerFrame = 3;  // header, batch, padding
 constexpr char kPadding[kFrameAlignment] = {};
 
@@ -33,7 +35,7 @@ FileLogStore::FileLogStore(LogPlace place, Clock* clock, ExecutorFactory* execut
       dead_(NotOpen()),
       background_(executors->MakeSerial("quorate-prepare")),
       preparer_(place_.files, place_.directory, place_.segment_bytes, background_.get(), place_.log_sink),
-      remover_(place_.files, place_.log_sink, background_.get()),
+      remover_(place_.files, place_.log_sink, clock, background_.get()),
       executor_(executors->MakeSerial("quorate-log")),
       runner_(executor_.get()) {}
 
@@ -113,7 +115,7 @@ void FileLogStore::Drain() {
   }
   for (size_t begin = 0; begin < calls_.size();) {
     if (auto* surgery = std::get_if<SurgeryCall>(&calls_[begin])) {
-      RunSurgery(*surgery);
+      if (!RunSurgery(*surgery)) return Postpone(begin);
       ++begin;
       continue;
     }
@@ -129,6 +131,17 @@ void FileLogStore::Drain() {
     if (!scheduled_ || stopping_) return;
   }
   runner_->Post([this] { Drain(); });  // and not a loop: timers get their turn
+}
+
+void FileLogStore::Postpone(size_t first_call) {
+  calls_.erase(calls_.begin(), calls_.begin() + static_cast<ptrdiff_t>(first_call));
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    std::move(queue_.begin(), queue_.end(), std::back_inserter(calls_));
+    queue_ = std::exchange(calls_, {});
+    if (stopping_) return;
+  }
+  runner_->PostAt(clock_->Now() + kPauseForDescriptor, [this] { Drain(); });
 }
 
 void FileLogStore::RunGroup(absl::Span<Call> calls) {
@@ -151,7 +164,7 @@ void FileLogStore::RunGroup(absl::Span<Call> calls) {
   }
 }
 
-void FileLogStore::RunSurgery(SurgeryCall& call) {
+bool FileLogStore::RunSurgery(SurgeryCall& call) {
   absl::Status status = dead_;
   if (status.ok()) {
     switch (call.kind) {
@@ -166,8 +179,16 @@ void FileLogStore::RunSurgery(SurgeryCall& call) {
         break;
     }
   }
+  const bool was_postponed = std::exchange(is_surgery_postponed_, dead_.ok() && IsOutOfDescriptors(status));
+  if (is_surgery_postponed_) {
+    if (was_postponed) return false;
+    place_.log_sink->Write(LogLevel::kWarning, "storage",
+                           absl::StrCat("event=truncation_postponed error=\"", status.message(), "\""));
+    return false;
+  }
   if (status.ok()) status = Die(InvariantScope::Take());
   std::move(call.done)(std::move(status));
+  return true;
 }
 
 void FileLogStore::Fail(Call& call, const absl::Status& status) {
@@ -278,7 +299,8 @@ absl::Status FileLogStore::Roll() {
       MakeSegmentFile(place_.files, place_.directory, header, "", capacity, std::move(prepared));
   if (!file.ok()) return file.status();
   const std::string path = JoinPath(place_.directory, SegmentName(log_->end.position.end));
-  log_->segments.push_back(std::make_unique<Segment>(path, *std::move(file), place_.directory_id, log_->end, capacity));
+  active().Seal();
+  log_->segments.push_back(std::make_unique<Segment>(place_.open_segments, path, *std::move(file), header, capacity));
   rolled_ = true;
   return absl::OkStatus();
 }
@@ -298,6 +320,9 @@ bool FileLogStore::CanPostponeRoll(const absl::Status& error) {
 
 absl::Status FileLogStore::Truncate(Offset new_end) {
   if (new_end == log_->end.position.end) return absl::OkStatus();
+  // Held from here on, so that a shortage of descriptors can't strike after the first change.
+  const absl::StatusOr<std::shared_ptr<File>> file = log_->segments[SegmentBefore(*log_, new_end)]->file()->Open();
+  if (!file.ok()) return file.status();
   absl::StatusOr<LogBoundary> boundary = FindInLog(*log_, new_end);
   if (ReasonOf(boundary.status()) == Reason::kCorruption) {
     if (const std::optional<LogBoundary> found = FindBehindDamage(place_, *log_, new_end)) boundary = *found;
@@ -310,7 +335,7 @@ absl::Status FileLogStore::Truncate(Offset new_end) {
 absl::Status FileLogStore::Trim(LogPosition start) {
   if (start.end <= log_->checkpoint.log_start.end) return absl::OkStatus();
   if (absl::Status refusal = CheckTrim(*log_, start); !refusal.ok()) return refusal;
-  absl::StatusOr<std::vector<std::string>> leftovers = TrimLog(start, &*log_);
+  absl::StatusOr<std::vector<TrimmedSegment>> leftovers = TrimLog(start, &*log_);
   if (!leftovers.ok()) return Die(leftovers.status());
   remover_.Add(*std::move(leftovers));
   return absl::OkStatus();

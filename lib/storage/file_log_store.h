@@ -82,7 +82,8 @@ class FileLogStore final : public LogStore {
   // From here on: on the log's thread, or in Open and the destructor, when that thread doesn't run.
   void Drain();
   void RunGroup(absl::Span<Call> calls);  // appends and reads: one write, one sync, then the callbacks
-  void RunSurgery(SurgeryCall& call);
+  bool RunSurgery(SurgeryCall& call);     // false: it lacks a descriptor, and has changed nothing
+  void Postpone(size_t first_call);
   static void Fail(Call& call, const absl::Status& status);
 
   void StageAll(absl::Span<Call> calls);
@@ -126,6 +127,7 @@ class FileLogStore final : public LogStore {
   bool rolled_ = false;  // a segment was filled in this life: the next one will be
   // The base of the last segment whose roll was postponed.
   Offset postponed_at_ = kNoOffset;
+  bool is_surgery_postponed_ = false;
 
   std::unique_ptr<Executor> background_;  // zeros ahead of use, trimmed segments
   SegmentPreparer preparer_;

@@ -251,7 +251,8 @@ class Recovery {
     if (!file.ok()) return file.status();
     const uint64_t capacity = is_last ? last_capacity_ : loaded->contents.size();
     auto segment =
-        std::make_unique<Segment>(loaded->path, *std::move(file), place_.directory_id, loaded->header.chain, capacity);
+        std::make_unique<Segment>(place_.open_segments, loaded->path, *std::move(file), loaded->header, capacity);
+    if (!is_last) segment->Seal();
     for (const Batch& batch : loaded->scan.batches) segment->Add(batch);
     end_ = loaded->scan.end;
     segments_.push_back(std::move(segment));

@@ -51,6 +51,7 @@ struct LogPlace {
   uint64_t segment_bytes = 0;
   std::shared_ptr<LogSink> log_sink;
   std::shared_ptr<DirectoryHold> hold = nullptr;
+  std::shared_ptr<OpenSegments> open_segments = std::make_shared<OpenSegments>(files, directory);
 
   [[nodiscard]] uint64_t cluster_hash() const { return cluster_id.value().low(); }
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "base/invariant.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
@@ -13,6 +14,8 @@
 
 namespace quorate::storage {
 namespace {
+
+constexpr absl::Duration kPauseForReaders = absl::Milliseconds(20);
 
 absl::Status WriteCheckpoint(RecoveredLog* log) {
   return log->checkpoint_file.Write(EncodeCheckpoint(log->checkpoint));
@@ -26,6 +29,12 @@ absl::Status WriteCheckpointTwice(RecoveredLog* log) {
 
 }  // namespace
 
+size_t SegmentBefore(const RecoveredLog& log, Offset offset) {
+  size_t index = log.segments.size() - 1;
+  while (index > 0 && log.segments[index]->base() >= offset) --index;
+  return index;
+}
+
 absl::StatusOr<LogBoundary> FindInLog(const RecoveredLog& log, Offset new_end) {
   const Offset start = log.checkpoint.log_start.end;
   const Offset end = log.end.position.end;
@@ -33,10 +42,8 @@ absl::StatusOr<LogBoundary> FindInLog(const RecoveredLog& log, Offset new_end) {
     return Refuse(absl::StrCat("the log can't be cut at offset ", new_end.value(), ": it reaches from ", start.value(),
                                " to ", end.value()));
   }
-  // The newest that begins below the cut, or the first one of all.
   LogBoundary out;
-  out.segment = log.segments.size() - 1;
-  while (out.segment > 0 && log.segments[out.segment]->base() >= new_end) --out.segment;
+  out.segment = SegmentBefore(log, new_end);
   absl::StatusOr<Segment::Boundary> at = log.segments[out.segment]->FindBoundary(new_end);
   if (!at.ok()) return at.status();
   out.at = *at;
@@ -65,8 +72,9 @@ absl::Status TruncateLog(const LogPlace& place, const LogBoundary& boundary, Rec
 
 absl::Status CheckTrim(const RecoveredLog& log, LogPosition start) {
   const absl::StatusOr<LogBoundary> boundary = FindInLog(log, start.end);
-  // Damage must not keep a snapshot from replacing it.
-  if (ReasonOf(boundary.status()) == Reason::kCorruption) return absl::OkStatus();
+  // Damage must not keep a snapshot from replacing it, and appends must not wait for a descriptor.
+  if (ReasonOf(boundary.status()) == Reason::kCorruption || IsOutOfDescriptors(boundary.status()))
+    return absl::OkStatus();
   if (!boundary.ok()) return boundary.status();
   const Epoch epoch = boundary->at.chain.position.epoch;
   if (epoch == start.epoch) return absl::OkStatus();
@@ -74,21 +82,22 @@ absl::Status CheckTrim(const RecoveredLog& log, LogPosition start) {
                              ": the record before it is of epoch ", epoch.value()));
 }
 
-absl::StatusOr<std::vector<std::string>> TrimLog(LogPosition start, RecoveredLog* log) {
+absl::StatusOr<std::vector<TrimmedSegment>> TrimLog(LogPosition start, RecoveredLog* log) {
   log->checkpoint.log_start = start;
   log->checkpoint.durable_end = log->end.position.end;
   absl::Status status = WriteCheckpointTwice(log);
   if (!status.ok()) return status;
   auto& segments = log->segments;
-  std::vector<std::string> leftovers;
+  std::vector<TrimmedSegment> leftovers;
   while (leftovers.size() + 1 < segments.size() && segments[leftovers.size() + 1]->base() <= start.end) {
-    leftovers.push_back(segments[leftovers.size()]->path());
+    const Segment& segment = *segments[leftovers.size()];
+    leftovers.push_back({segment.path(), segment.file()});
   }
   // What is removed lies below the new start, whole; the last segment is being written to.
   if (!QUORATE_INVARIANT(
           leftovers.empty() || (leftovers.size() < segments.size() && segments[leftovers.size()]->base() <= start.end),
           "removed=", leftovers.size(), " of=", segments.size(), " start=", start.end.value())) {
-    return std::vector<std::string>();
+    return std::vector<TrimmedSegment>();
   }
   // Closed before they are removed, so that it is the removal which frees the blocks, and not the close, here.
   segments.erase(segments.begin(), segments.begin() + static_cast<ptrdiff_t>(leftovers.size()));
@@ -123,17 +132,23 @@ absl::StatusOr<std::unique_ptr<Segment>> ReplaceSegments(const LogPlace& place, 
   absl::StatusOr<std::unique_ptr<File>> file =
       MakeSegmentFile(place.files, place.directory, header, "", capacity, nullptr);
   if (!file.ok()) return file.status();
-  return std::make_unique<Segment>(JoinPath(place.directory, SegmentName(start.end)), *std::move(file),
-                                   place.directory_id, chain, capacity);
+  return std::make_unique<Segment>(place.open_segments, JoinPath(place.directory, SegmentName(start.end)),
+                                   *std::move(file), header, capacity);
 }
 
-void SegmentRemover::Add(std::vector<std::string> paths) {
-  const size_t count = paths.size();
+void SegmentRemover::Add(std::vector<TrimmedSegment> segments) {
+  const size_t count = segments.size();
   {
     std::lock_guard<std::mutex> lock(mutex_);
-    for (std::string& path : paths) paths_.push_back(std::move(path));
+    for (TrimmedSegment& segment : segments) trimmed_.push_back(std::move(segment));
   }
-  for (size_t i = 0; i < count; ++i) executor_->Post([this] { (void)RemoveOne(); });
+  for (size_t i = 0; i < count; ++i) executor_->Post([this] { Work(); });
+}
+
+void SegmentRemover::Work() {
+  if (RemoveOne()) return;
+  std::lock_guard<std::mutex> lock(mutex_);
+  if (!trimmed_.empty()) executor_->PostAt(clock_->Now() + kPauseForReaders, [this] { Work(); });
 }
 
 void SegmentRemover::Finish() {
@@ -146,9 +161,11 @@ bool SegmentRemover::RemoveOne() {
   std::string path;
   {
     std::lock_guard<std::mutex> lock(mutex_);
-    if (paths_.empty()) return false;
-    path = std::move(paths_.front());
-    paths_.pop_front();
+    const auto is_unread = [](const TrimmedSegment& segment) { return segment.readers.expired(); };
+    const auto unread = std::find_if(trimmed_.begin(), trimmed_.end(), is_unread);
+    if (unread == trimmed_.end()) return false;
+    path = std::move(unread->path);
+    trimmed_.erase(unread);
   }
   if (absl::Status status = files_->Remove(path); !status.ok()) {
     log_sink_->Write(LogLevel::kWarning, "storage",

@@ -38,6 +38,8 @@ struct LogBoundary {
   Segment::Boundary at;
 };
 
+// The index of the newest segment that begins below `offset`, or of the first one of all.
+size_t SegmentBefore(const RecoveredLog& log, Offset offset);
 // Where `new_end` lies in the segments. kInvalidArgument unless it is a batch boundary of the log.
 absl::StatusOr<LogBoundary> FindInLog(const RecoveredLog& log, Offset new_end);
 
@@ -46,8 +48,12 @@ absl::Status TruncateLog(const LogPlace& place, const LogBoundary& boundary, Rec
 
 // kInvalidArgument unless the log holds a boundary at `start.end`, with the epoch that is said.
 absl::Status CheckTrim(const RecoveredLog& log, LogPosition start);
+struct TrimmedSegment {
+  std::string path;
+  std::weak_ptr<const SegmentFile> readers;
+};
 // All of the log is durable when this is called. Returns the files to be removed, oldest first.
-absl::StatusOr<std::vector<std::string>> TrimLog(LogPosition start, RecoveredLog* log);
+absl::StatusOr<std::vector<TrimmedSegment>> TrimLog(LogPosition start, RecoveredLog* log);
 
 // The log is empty and begins at `start` when this returns OK.
 absl::Status ResetLog(const LogPlace& place, LogPosition start, RecoveredLog* log);
@@ -55,28 +61,31 @@ absl::Status ResetLog(const LogPlace& place, LogPosition start, RecoveredLog* lo
 absl::StatusOr<std::unique_ptr<Segment>> ReplaceSegments(const LogPlace& place, const std::vector<Offset>& bases,
                                                          LogPosition start);
 
-// Removes files one by one. Thread-safe. Outlives the tasks of `executor`.
+// Removes files one by one, each after its last reader, who may have to open it again. Thread-safe. Outlives the tasks
+// of `executor`.
 class SegmentRemover {
  public:
-  SegmentRemover(FileSystem* files, std::shared_ptr<LogSink> log_sink, Executor* executor)
-      : files_(files), log_sink_(std::move(log_sink)), executor_(executor) {}
+  SegmentRemover(FileSystem* files, std::shared_ptr<LogSink> log_sink, Clock* clock, Executor* executor)
+      : files_(files), log_sink_(std::move(log_sink)), clock_(clock), executor_(executor) {}
   SegmentRemover(const SegmentRemover&) = delete;
   SegmentRemover& operator=(const SegmentRemover&) = delete;
 
-  void Add(std::vector<std::string> paths);
+  void Add(std::vector<TrimmedSegment> segments);
   // What isn't removed yet is removed now, by the caller: its names may be wanted. An error of one is logged and
   // otherwise no trouble: the next start removes it.
   void Finish();
 
  private:
+  void Work();
   bool RemoveOne();
 
   FileSystem* const files_;
   const std::shared_ptr<LogSink> log_sink_;
+  Clock* const clock_;
   Executor* const executor_;
   std::mutex removing_;  // held during one removal; taken before mutex_
   std::mutex mutex_;
-  std::deque<std::string> paths_;  // guarded by mutex_
+  std::deque<TrimmedSegment> trimmed_;  // guarded by mutex_
 };
 
 }  // namespace quorate::storage

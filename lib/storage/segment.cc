@@ -17,14 +17,19 @@ constexpr uint64_t kScanChunkBytes = 256u << 10;
 
 }  // namespace
 
-Segment::Segment(std::string path, std::unique_ptr<File> file, DirectoryId directory, const ChainEnd& start,
-                 uint64_t capacity)
-    : path_(std::move(path)),
-      file_(std::move(file)),
-      codec_(directory, start.position.end),
-      start_(start),
+Segment::Segment(std::shared_ptr<OpenSegments> open_segments, std::string path, std::unique_ptr<File> file,
+                 const SegmentHeader& header, uint64_t capacity)
+    : writable_(std::move(file)),
+      file_(std::make_shared<SegmentFile>(std::move(open_segments), std::move(path), writable_)),
+      codec_(header.directory_id, header.chain.position.end),
+      start_(header.chain),
       capacity_(capacity),
-      end_(start.position.end) {}
+      end_(header.chain.position.end) {}
+
+void Segment::Seal() {
+  file_->Open().IgnoreError();  // it is open already, and now counts as recently used
+  writable_.reset();
+}
 
 void Segment::Add(const Batch& batch) {
   if (index_.empty() || end_position_ - index_.back().position >= kIndexBytes) {
@@ -53,7 +58,7 @@ uint64_t Segment::Locate(Offset offset) const {
 }
 
 absl::Status Segment::Damaged(uint64_t position, const absl::Status& why) const {
-  return CorruptionError(path_, absl::StrCat("at byte ", position, ": ", why.message()));
+  return CorruptionError(path(), absl::StrCat("at byte ", position, ": ", why.message()));
 }
 
 absl::Status Segment::Walk(uint64_t position, uint64_t chunk_bytes,
@@ -134,10 +139,13 @@ absl::StatusOr<Segment::Boundary> Segment::FindBoundary(Offset end) const {
 }
 
 absl::Status Segment::CutAt(const Boundary& boundary) {
+  absl::StatusOr<std::shared_ptr<File>> file = file_->Open();
+  if (!file.ok()) return file.status();
+  writable_ = *std::move(file);
   if (boundary.position < end_position_) {
     const uint64_t length = end_position_ - boundary.position;
-    if (absl::Status status = file_->ZeroFill(boundary.position, length); !status.ok()) return status;
-    if (absl::Status status = file_->Sync(); !status.ok()) return status;
+    if (absl::Status status = writable_->ZeroFill(boundary.position, length); !status.ok()) return status;
+    if (absl::Status status = writable_->Sync(); !status.ok()) return status;
   }
   end_ = boundary.chain.position.end;
   end_position_ = boundary.position;

@@ -1,4 +1,4 @@
-// One segment in use: an open file, what is in it, and where.
+// One segment in use: its file, what is in it, and where.
 //
 // The index is sparse, one entry per kIndexBytes of frames, in memory only: it is rebuilt by the scan that recovery
 // does anyway, and an index file would be one more thing that can be wrong. Every read verifies what it passes
@@ -24,6 +24,7 @@
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
 #include "quorate/types.h"
+#include "storage/segment_file.h"
 #include "storage/segment_format.h"
 
 namespace quorate::storage {
@@ -32,20 +33,19 @@ class Segment {
  public:
   static constexpr uint64_t kIndexBytes = 16u << 10;
 
-  // `start` is what its first batch is chained to; its position.end is the base offset. `capacity` is how
-  // much of the file is there and zero behind the frames.
-  Segment(std::string path, std::unique_ptr<File> file, DirectoryId directory, const ChainEnd& start,
-          uint64_t capacity);
+  // `capacity` is how much of the file is there and zero behind the frames. The file stays open until Seal.
+  Segment(std::shared_ptr<OpenSegments> open_segments, std::string path, std::unique_ptr<File> file,
+          const SegmentHeader& header, uint64_t capacity);
 
-  [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] const std::string& path() const { return file_->path(); }
   [[nodiscard]] Offset base() const { return start_.position.end; }
   [[nodiscard]] const ChainEnd& start() const { return start_; }
   [[nodiscard]] Offset end() const { return end_; }
   [[nodiscard]] uint64_t end_position() const { return end_position_; }
   [[nodiscard]] uint64_t capacity() const { return capacity_; }
   [[nodiscard]] const FrameCodec& codec() const { return codec_; }
-  // For File::ReadAt on any thread, also after the segment is trimmed.
-  [[nodiscard]] const std::shared_ptr<File>& file() const { return file_; }
+  // For reads on any thread, also after the segment is trimmed.
+  [[nodiscard]] const std::shared_ptr<const SegmentFile>& file() const { return file_; }
   [[nodiscard]] bool empty() const { return end_ == base(); }
   // Whether a frame of this many bytes may go here. An empty segment takes any, so that a batch larger than a
   // segment has a place.
@@ -63,9 +63,11 @@ class Segment {
   void ForgetFrames();
   absl::Status ReadHead(uint64_t bytes, std::string* out) const { return file_->ReadAt(0, bytes, out); }
   absl::Status Write(uint64_t position, absl::Span<const absl::string_view> pieces) {
-    return file_->WriteAt(position, pieces);
+    return writable_->WriteAt(position, pieces);
   }
-  absl::Status Sync() { return file_->Sync(); }
+  absl::Status Sync() { return writable_->Sync(); }
+  // Lets the file close. All of it is synced, and nothing is written any more before a CutAt.
+  void Seal();
 
   // Appends whole batches from `from` on to `out`, while `out` is empty or their sum stays within
   // `*bytes_left`, which is lowered. kInvalidArgument when `from` is inside a batch.
@@ -92,8 +94,8 @@ class Segment {
   [[nodiscard]] uint64_t Locate(Offset offset) const;
   [[nodiscard]] absl::Status Damaged(uint64_t position, const absl::Status& why) const;
 
-  const std::string path_;
-  const std::shared_ptr<File> file_;
+  std::shared_ptr<File> writable_;  // null while the segment is sealed
+  const std::shared_ptr<const SegmentFile> file_;
   const FrameCodec codec_;
   const ChainEnd start_;
   uint64_t capacity_;
@@ -157,7 +159,7 @@ class SegmentPreparer {
   Executor* const executor_;
   std::atomic<bool> stopping_{false};
   std::atomic<uint64_t> bytes_per_sync_{0};
-  bool failed_ = false;                  // the last attempt failed; only Prepare uses it
+  bool failed_ = false;  // the last attempt failed; only Prepare uses it
   std::mutex mutex_;
   bool working_ = false;         // guarded by mutex_
   std::unique_ptr<File> ready_;  // guarded by mutex_

@@ -201,12 +201,13 @@ absl::StatusOr<std::unique_ptr<Segment>> SegmentMap::Write(const LogPlace& place
     }
     chain = piece.ChainAfter();
   }
-  absl::StatusOr<std::unique_ptr<File>> file = MakeSegmentFile(
-      place.files, place.directory, {place.cluster_id, place.directory_id, *start}, frames, capacity, nullptr);
+  const SegmentHeader header{place.cluster_id, place.directory_id, *start};
+  absl::StatusOr<std::unique_ptr<File>> file =
+      MakeSegmentFile(place.files, place.directory, header, frames, capacity, nullptr);
   if (!file.ok()) return file.status();
   const std::string written = JoinPath(place.directory, SegmentName(base));
   if (written != path) (void)place.files->Remove(path);  // it lies below the log's start, so a start removes it too
-  auto segment = std::make_unique<Segment>(written, *std::move(file), place.directory_id, *start, capacity);
+  auto segment = std::make_unique<Segment>(place.open_segments, written, *std::move(file), header, capacity);
   Index(segment.get());
   return segment;
 }

@@ -355,6 +355,11 @@ uint64_t SimFileSystem::calls() const {
   return calls_;
 }
 
+size_t SimFileSystem::open_files() const {
+  std::lock_guard<std::mutex> lock(mutex_);
+  return open_.size();
+}
+
 uint64_t SimFileSystem::CountOf(FileCall call) const {
   std::lock_guard<std::mutex> lock(mutex_);
   auto count = counts_.find(call);

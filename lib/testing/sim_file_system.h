@@ -102,6 +102,7 @@ class SimFileSystem final : public FileSystem {
 
   // ---- Looking and tampering. The file must exist. ----
   [[nodiscard]] uint64_t calls() const;
+  [[nodiscard]] size_t open_files() const;
   [[nodiscard]] uint64_t TotalBytes() const;
   using FileSystem::TotalBytes;  // the size of the volume
   [[nodiscard]] uint64_t CountOf(FileCall call) const;

@@ -1,10 +1,12 @@
 // The shared log under virtual time, on a disk that can be damaged.
+#include <cerrno>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/file_errors.h"
 #include "base/xoshiro.h"
 #include "multiraft/host.h"
 #include "quorate/log_repair.h"
@@ -191,6 +193,35 @@ TEST_CASE("An idle group keeps its records, and doesn't keep the disk from being
   const GroupCatalog::Stores idle = lone.Opened(0);
   CHECK(idle.votes->Load().value().value().epoch == Epoch(5));
   CHECK(idle.log->repair()->ReadIntact(Offset(0), 1).value().at(0).crc() == BatchOf(0, 0).crc());
+}
+
+TEST_CASE("A long shared log keeps few files open, and a shortage of descriptors costs no batch", "[multiraft]") {
+  constexpr int64_t kBatches = 40;
+  const auto skip = [](const Batch&) { return absl::OkStatus(); };
+  LoneHost lone(2);
+  const GroupCatalog::Stores idle = lone.Opened(0);
+  const GroupCatalog::Stores busy = lone.Opened(1);
+  const size_t open_before = lone.files.open_files();
+  for (int64_t offset = 0; offset < kBatches; ++offset) {
+    REQUIRE(lone.Append(*idle.log, BatchOf(0, offset)).ok());
+    REQUIRE(lone.Append(*busy.log, BatchOf(1, offset, 20'000)).ok());
+  }
+  REQUIRE(std::ssize(lone.Segments()) >= kBatches);
+  CHECK(lone.files.open_files() <= open_before + storage::OpenSegments::kMax + 1);
+
+  lone.files.SetHook([](const testing::FileCallInfo& info) {
+    return info.call == testing::FileCall::kOpen ? ErrnoError("open", info.path, EMFILE) : absl::OkStatus();
+  });
+  CHECK(IsOutOfDescriptors(idle.log->repair()->Survey(skip).status()));
+  // The cleaner now wants to copy the idle group's batches.
+  REQUIRE(lone.Await([&](Done done) { busy.log->TrimPrefix({Epoch(1), Offset(kBatches)}, std::move(done)); }).ok());
+  lone.executor.RunFor(absl::Seconds(5));
+  CHECK(std::ssize(lone.Segments()) >= kBatches);
+  lone.files.SetHook(nullptr);
+  CHECK(lone.executor.RunUntilTrue([&] { return lone.Segments().size() < 10; }, absl::Seconds(30)));
+  const LogSurvey survey = idle.log->repair()->Survey(skip).value();
+  CHECK(survey.end == Offset(kBatches));
+  CHECK(survey.gaps.empty());
 }
 
 TEST_CASE("Damage anywhere in the shared log costs only batches, which copies restore", "[multiraft][slow]") {

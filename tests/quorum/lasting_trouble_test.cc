@@ -1,5 +1,8 @@
 // Tests faults that don't go away: slow disks, dead machines and corrupt bits. A healthy majority must still make
 // progress. The nodes must report the fault without flooding the log output.
+#include <cerrno>
+
+#include "base/file_errors.h"
 #include "quorum/snapshot_support.h"
 #include "storage/layout.h"
 #include "support/catch.h"
@@ -38,6 +41,43 @@ TEST_CASE("F-D12: when every disk is slow, commits are slow and the leader stays
   REQUIRE(await_leader());
   CHECK(cluster.Propose(cluster.Leader(), {"1"}, absl::Seconds(10)).ok());
   for (int id = 1; id <= 3; ++id) cluster.At(id).threads.Hurry();
+}
+
+// ---- No descriptor for an old segment ------------------------------------------------------------------
+
+TEST_CASE("F-P09: a replay, a follower's catch-up and a scrub wait for a descriptor", "[quorum][lasting]") {
+  constexpr int kRecords = 30;
+  QuorumCluster cluster(3);
+  cluster.segment_bytes = 8u << 10;
+  cluster.adjust = [](QuorumOptions& options) { options.scrub_interval = absl::Seconds(2); };
+  cluster.StartAll();
+  REQUIRE(cluster.AwaitLeader() != 0);
+  cluster.Crash(3);
+  REQUIRE(cluster.AwaitLeader() != 0);
+  for (int i = 0; i < kRecords; ++i) REQUIRE(cluster.Propose(cluster.Leader(), {std::string(3000, '0') + "1"}).ok());
+  // The restart empties the memory, so the old records must come from the segments.
+  cluster.CrashAll();
+  int refusals = 0;
+  for (const int id : {1, 2}) {
+    REQUIRE(cluster.Start(id).ok());
+    cluster.At(id).files.SetHook([&](const testing::FileCallInfo& info) {
+      if (info.call != testing::FileCall::kOpen || !absl::EndsWith(info.path, storage::kSegmentSuffix)) {
+        return absl::OkStatus();
+      }
+      ++refusals;
+      return ErrnoError("open", info.path, EMFILE);
+    });
+  }
+  REQUIRE(cluster.Start(3).ok());
+  cluster.executor().RunFor(absl::Seconds(10));
+  CHECK(refusals > 0);
+  CHECK(refusals < 1000);
+  for (const int id : {1, 2}) cluster.At(id).files.SetHook(nullptr);
+  for (const int id : {1, 2, 3}) {
+    CHECK(cluster.Await([&] { return cluster.At(id).machine->sum == kRecords; }, absl::Seconds(5)));
+    CHECK(cluster.At(id).fault == absl::OkStatus());
+    CHECK(cluster.CountLogged(id, "event=log_damaged") + cluster.CountLogged(id, "event=scrub_failed") == 0);
+  }
 }
 
 // ---- Corrupt bits --------------------------------------------------------------------------------------

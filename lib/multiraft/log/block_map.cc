@@ -31,7 +31,7 @@ bool Follows(const BatchSource& next, const BatchSource& last) {
 
 std::string BatchSource::Where() const {
   if (segment == nullptr) return absl::StrCat("block ", indexed.place.block.value(), " of the host's log");
-  return absl::StrCat(segment->path, " at byte ", position);
+  return absl::StrCat(segment->path(), " at byte ", position);
 }
 
 std::vector<absl::StatusOr<Batch>> ReadBatches(absl::Span<const BatchSource> sources) {
@@ -49,7 +49,7 @@ std::vector<absl::StatusOr<Batch>> ReadBatches(absl::Span<const BatchSource> sou
            EndOf(sources[last + 1]) - first.position <= kSpanBytesMax) {
       ++last;
     }
-    const absl::Status read = first.segment->file->ReadAt(first.position, EndOf(sources[last]) - first.position, &span);
+    const absl::Status read = first.segment->ReadAt(first.position, EndOf(sources[last]) - first.position, &span);
     while (batches.size() <= last) {
       const BatchSource& source = sources[batches.size()];
       const size_t at = std::min<size_t>(source.position - first.position, span.size());
@@ -66,7 +66,7 @@ void BlockMap::Add(absl::Span<const uint32_t> sizes, const Segments& segments) {
   auto next = std::ranges::lower_bound(segments, end_, {}, base_of);
   for (const uint32_t size : sizes) {
     if (next != segments.end() && (*next)->base() == end_) {
-      parts_.push_back({end_, std::make_shared<SegmentFile>(SegmentFile{(*next)->path(), (*next)->file()})});
+      parts_.push_back({end_, (*next)->file()});
       bytes_ += parts_.back().bytes;
       ++next;
     }

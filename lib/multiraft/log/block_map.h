@@ -15,28 +15,23 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "multiraft/log/group_index.h"
-#include "quorate/file_system.h"
 #include "storage/segment.h"
 
 namespace quorate::multiraft {
-
-struct SegmentFile {
-  std::string path;
-  std::shared_ptr<File> file;
-};
 
 // A batch that can be read without a lock, whatever happens to the log meanwhile.
 struct BatchSource {
   Offset base = {};
   IndexedBatch indexed = {};
-  std::shared_ptr<const SegmentFile> segment = {};  // null if the batch is lost, or its block isn't on disk yet
+  std::shared_ptr<const storage::SegmentFile> segment =
+      {};  // null if the batch is lost, or its block isn't on disk yet
   uint64_t position = 0;
   Bytes unwritten = {};
 
   [[nodiscard]] std::string Where() const;
 };
 
-// Reads and verifies the batches. A damaged or lost one is kCorruption. Blocks.
+// Reads and verifies the batches. A damaged or lost one is kCorruption, and a shortage of descriptors isn't. Blocks.
 std::vector<absl::StatusOr<Batch>> ReadBatches(absl::Span<const BatchSource> sources);
 
 class BlockMap {
@@ -59,7 +54,7 @@ class BlockMap {
  private:
   struct Part {
     Offset base;
-    std::shared_ptr<const SegmentFile> segment;
+    std::shared_ptr<const storage::SegmentFile> segment;
     std::vector<uint32_t> positions = {};  // of its blocks' frames
     uint64_t bytes = storage::SegmentHeader::kBytes;
   };

@@ -6,6 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "base/invariant.h"
 #include "quorate/raft/observer.h"
 
@@ -131,7 +132,8 @@ void CommitFeed::ReadCommittedFromLog() {
     context_.RunUnlessStopped([this, committed, generation, batches = std::move(batches)]() mutable {
       // Ignore the result, even an error, if a snapshot has replaced the log during the read (M-22).
       if (generation != feed_generation_) return;
-      if (ReasonOf(batches.status()) == Reason::kCorruption && context_.heal(handed_out_)) {
+      const bool is_healing = ReasonOf(batches.status()) == Reason::kCorruption && context_.heal(handed_out_);
+      if (is_healing || IsOutOfDescriptors(batches.status())) {
         EndReplay();
         return context_.RunLater(context_.options.timeouts.request / 8, [this, generation] {
           if (generation == feed_generation_) reading_committed_ = false;

@@ -5,6 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/file_errors.h"
 #include "base/invariant.h"
 #include "quorum/apply/inline_executor.h"
 
@@ -34,6 +35,10 @@ void LogDriver::ReadForFollower(const raft::ReadLog& read, Tenancy::Turn turn) {
       [this, id = read.id, from = read.from, turn = std::move(turn)](absl::StatusOr<std::vector<Batch>> batches) {
         context_.RunUnlessStopped([this, id, from, batches = std::move(batches)]() mutable {
           // An empty result ends the follower's session, and its next fetch repeats the read.
+          if (IsOutOfDescriptors(batches.status())) {
+            return context_.RunLater(context_.options.timeouts.request / 8,
+                                     [this, id] { context_.core->LogRead(context_.Now(), id, std::vector<Batch>()); });
+          }
           if (ReasonOf(batches.status()) == Reason::kCorruption && context_.heal(from)) batches = std::vector<Batch>();
           context_.core->LogRead(context_.Now(), id, std::move(batches));
         });

@@ -4,12 +4,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/file_errors.h"
 
 namespace quorate::quorum {
 namespace {
 
 constexpr absl::Duration kPausePerMebibyte = absl::Milliseconds(40);
 constexpr int kStepsPerMebibyte = 4;
+constexpr absl::Duration kPauseForDescriptor = absl::Seconds(1);
 
 }  // namespace
 
@@ -29,8 +31,11 @@ void Scrubber::Begin() {
 void Scrubber::ScrubLog(Offset from) {
   LogRepair* const log = context_.dependencies.log->repair();
   if (log == nullptr) return OnStep(ScrubStep());
-  log->Scrub(from, (size_t{1} << 20) / kStepsPerMebibyte, [this](const absl::StatusOr<ScrubStep>& step) {
-    context_.RunUnlessStopped([this, step] { OnStep(step); });
+  log->Scrub(from, (size_t{1} << 20) / kStepsPerMebibyte, [this, from](const absl::StatusOr<ScrubStep>& step) {
+    context_.RunUnlessStopped([this, from, step] {
+      if (!IsOutOfDescriptors(step.status())) return OnStep(step);
+      context_.RunLater(kPauseForDescriptor, [this, from] { ScrubLog(from); });
+    });
   });
 }
 

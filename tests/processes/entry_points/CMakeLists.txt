@@ -12,7 +12,7 @@ function(entry_points_test name script)
 endfunction()
 
 entry_points_test(entry_points table.py --rows frozen_voter slow_start newcomers_cannot_load apply_hangs query_throws
-  new_disk_cannot_open rollback_drops_a_topic unreachable_worker)
+  long_log new_disk_cannot_open rollback_drops_a_topic unreachable_worker)
 if(TARGET quorate_sqlite)
   entry_points_test(three_releases three_releases.py)
 endif()

@@ -38,6 +38,7 @@ struct Settings {
     options->members = Text("members");
     options->id = NodeId(Number("id"));
     options->storage = {.path = Text("data"), .files = FaultyFiles()};
+    if (Has("segment_bytes")) options->storage.segment_bytes = static_cast<uint64_t>(Number("segment_bytes"));
     options->listener.bind.host = Text("bind");
     options->log_sink = FaultyLog();
     if (Has("key")) {
