@@ -67,6 +67,7 @@ struct LogBounds {
 };
 
 class LogRepair;  // quorate/log_repair.h
+class Random;     // quorate/environment.h
 
 class LogStore {
  public:
@@ -111,6 +112,10 @@ class LogStore {
 
   // Finds and repairs damage in this log, and lives as long as the store. Null: damage stops the node.
   [[nodiscard]] virtual LogRepair* repair() { return nullptr; }
+
+  // The quorum has reached this level (quorate/quorum_level.h), so the store may write what older releases can't read.
+  // `random` is valid during the call. A wrapper of quorate's own store forwards it, or that store stays slower.
+  virtual void AdoptQuorumLevel(int /*level*/, Random* /*random*/) {}
 };
 
 // ---- Snapshots -------------------------------------------------------------------------------------

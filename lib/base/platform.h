@@ -38,6 +38,8 @@ timespec ChangeTime(const struct stat& file);
 int ReplaceDescriptor(int descriptor, int by);
 // Asks the kernel to forget the clean pages of the file's first `length` bytes. Fallback: does nothing.
 void DropCachedPages(int file, uint64_t length);
+// Asks the kernel to read a range of the file into the page cache, without waiting. Fallback: does nothing.
+void FetchPages(int file, uint64_t offset, uint64_t length);
 
 // Turns on O_DIRECT. Fails with EOPNOTSUPP unless the file is on ext4 or XFS and the kernel is Linux 5.8 or newer.
 // Other file systems are excluded because they can run out of space even when writing to a preallocated range.

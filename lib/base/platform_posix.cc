@@ -32,6 +32,10 @@ void DropCachedPages(int file, uint64_t length) {
   ::posix_fadvise(file, 0, static_cast<off_t>(length), POSIX_FADV_DONTNEED);
 }
 
+void FetchPages(int file, uint64_t offset, uint64_t length) {
+  ::posix_fadvise(file, static_cast<off_t>(offset), static_cast<off_t>(length), POSIX_FADV_WILLNEED);
+}
+
 void DiscardPendingSignal(int number) {
   sigset_t signal;
   sigemptyset(&signal);
@@ -68,6 +72,8 @@ int ReplaceDescriptor(int descriptor, int by) {
 }
 
 void DropCachedPages(int, uint64_t) {}
+
+void FetchPages(int, uint64_t, uint64_t) {}
 
 void DiscardPendingSignal(int number) {
   sigset_t signals;

@@ -22,6 +22,8 @@ std::string EncodeCheckpoint(const LogCheckpoint& checkpoint) {
   AppendLittleEndian(checkpoint.log_start.epoch.value(), &out);
   AppendLittleEndian(reset.epoch.value(), &out);
   AppendLittleEndian(reset.end.value(), &out);
+  if (!checkpoint.mask_key.has_value()) return out;
+  for (const uint64_t word : *checkpoint.mask_key) AppendLittleEndian(word, &out);
   return out;
 }
 
@@ -37,6 +39,9 @@ absl::StatusOr<LogCheckpoint> ParseCheckpoint(absl::string_view value, absl::str
     out.log_start.epoch = Epoch(reader.Take<int32_t>());
     reset.epoch = Epoch(reader.Take<int32_t>());
     reset.end = Offset(reader.Take<int64_t>());
+  }
+  if (reader.ok() && !reader.AtEnd()) {
+    for (uint64_t& word : out.mask_key.emplace()) word = reader.Take<uint64_t>();
   }
   if (reset.end.value() != kNone) out.resetting = reset;
   const bool possible = out.log_start.end.value() >= 0 && out.log_start.epoch.value() >= 0 &&

@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "quorate/types.h"
+#include "storage/segment_mask.h"
 
 namespace quorate::storage {
 
@@ -27,6 +28,7 @@ struct LogCheckpoint {
   Offset durable_end;                    // everything below is on disk
   std::optional<Offset> truncating;      // a truncation to here was begun and may be half done
   std::optional<LogPosition> resetting;  // the log is to be empty and to begin here; may be half done
+  std::optional<MaskKey> mask_key = std::nullopt;  // once it is there, it stays, and release 1.0 refuses the log
   friend bool operator==(const LogCheckpoint&, const LogCheckpoint&) = default;
 };
 

@@ -58,8 +58,9 @@ class ClosedLog {
     absl::StatusOr<std::string> contents = Contents(index);
     if (!contents.ok()) return contents.status();
     const std::optional<Offset> end = index + 1 < bases.size() ? bases[index + 1] : checkpoint.truncating;
-    absl::StatusOr<SegmentMap> map =
-        SegmentMap::Of(*place_, bases[index], Bytes::FromString(*std::move(contents)), end, checkpoint.durable_end);
+    const bool was_masked = UnmaskSegment(&*contents, checkpoint.mask_key, bases[index], place_->cluster_hash());
+    absl::StatusOr<SegmentMap> map = SegmentMap::Of(*place_, bases[index], Bytes::FromString(*std::move(contents)),
+                                                    was_masked, end, checkpoint.durable_end);
     if (!map.ok() || index > 0) return map;
     if (absl::Status dropped = map->DropDamageBelow(checkpoint.log_start); !dropped.ok()) return dropped;
     return map;
@@ -123,8 +124,8 @@ absl::StatusOr<SegmentMap> MapOpenSegment(const LogPlace& place, const Segment& 
   const absl::Status read = segment.ReadHead(segment.end_position(), &contents);
   if (!read.ok() && ReasonOf(read) != Reason::kCorruption) return read;
   contents.resize(segment.end_position());
-  absl::StatusOr<SegmentMap> map =
-      SegmentMap::Of(place, segment.base(), Bytes::FromString(std::move(contents)), segment.end(), segment.end());
+  absl::StatusOr<SegmentMap> map = SegmentMap::Of(place, segment.base(), Bytes::FromString(std::move(contents)),
+                                                  segment.file()->mask().has_value(), segment.end(), segment.end());
   if (map.ok()) map->start = segment.start();
   return map;
 }

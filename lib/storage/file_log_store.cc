@@ -34,8 +34,9 @@ FileLogStore::FileLogStore(LogPlace place, Clock* clock, ExecutorFactory* execut
       clock_(clock),
       dead_(NotOpen()),
       background_(executors->MakeSerial("quorate-prepare")),
-      preparer_(place_.files, place_.directory, place_.segment_bytes, background_.get(), place_.log_sink),
-      remover_(place_.files, place_.log_sink, clock, background_.get()),
+      remover_(place_, clock, background_.get()),
+      preparer_(place_.files, place_.directory, place_.segment_bytes, background_.get(), place_.log_sink,
+                [this](const std::string& path) { return remover_.TakeSpare(path); }),
       executor_(executors->MakeSerial("quorate-log")),
       runner_(executor_.get()) {}
 
@@ -47,6 +48,7 @@ FileLogStore::~FileLogStore() {
   executor_.reset();  // waits for a group under way
   preparer_.Stop();
   background_.reset();
+  if (dead_.ok()) remover_.Finish();
   // A callback may make further calls: they complete here as well, after it.
   while (true) {
     {
@@ -95,6 +97,12 @@ void FileLogStore::ResetTo(LogPosition start, Done done) {
 
 void FileLogStore::Read(Offset from, size_t max_bytes, ReadDone done) {
   Enqueue(ReadCall{from, max_bytes, std::move(done)});
+}
+
+void FileLogStore::AdoptQuorumLevel(int level, Random* random) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  if (level < kMaskedSegmentsLevel || drawn_key_.has_value()) return;
+  for (uint64_t& word : drawn_key_.emplace()) word = random->Next();
 }
 
 void FileLogStore::Enqueue(Call call) {
@@ -249,6 +257,7 @@ absl::Status FileLogStore::Stage(const Batch& batch) {
   if (!active().HasRoomFor(frame_bytes)) {
     // What belongs to the old segment is durable before the new one exists: only the last can be torn.
     if (absl::Status status = FlushStaged(); !status.ok()) return status;
+    if (absl::Status status = StoreMaskKey(); !status.ok()) return status;
     if (absl::Status status = Roll(); !status.ok() && !CanPostponeRoll(status)) return status;
   }
   if (staged_.empty()) staged_position_ = active().end_position();
@@ -286,19 +295,34 @@ void FileLogStore::PrepareNextSegment() {
   if (rolled_ || active().IsHalfFull()) preparer_.Start();
 }
 
+absl::Status FileLogStore::StoreMaskKey() {
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    if (log_->checkpoint.mask_key.has_value() || !drawn_key_.has_value()) return absl::OkStatus();
+    log_->checkpoint.mask_key = drawn_key_;
+  }
+  const absl::Status written = WriteCheckpoint();
+  return written.ok() ? log_->checkpoint_file.Mirror() : written;
+}
+
 absl::Status FileLogStore::Roll() {
   const NoDescriptorWait fails_at_once;  // the present segment can take more
-  std::unique_ptr<File> prepared = preparer_.Take();
+  const Offset base = log_->end.position.end;
+  const std::optional<MaskKey>& key = log_->checkpoint.mask_key;
+  auto [prepared, former_base] = preparer_.Take();
+  // a file never has the same mask twice. A reset can take the log back to its former offsets.
+  if (former_base != kNoOffset && (!key.has_value() || former_base >= base)) prepared.reset();
   const uint64_t capacity =
       prepared != nullptr ? place_.segment_bytes : std::min(place_.segment_bytes, kQuickCapacityBytes);
   // Trimmed segments hold their space until the background thread gets to them.
   if (prepared == nullptr && place_.files->FreeBytes(place_.directory).value_or(UINT64_MAX) < 2 * capacity)
     remover_.Finish();
-  const SegmentHeader header{place_.cluster_id, place_.directory_id, log_->end};
+  SegmentHeader header{place_.cluster_id, place_.directory_id, log_->end};
+  if (key.has_value()) header.mask = SegmentMask::Of(*key, base);
   absl::StatusOr<std::unique_ptr<File>> file =
       MakeSegmentFile(place_.files, place_.directory, header, "", capacity, std::move(prepared));
   if (!file.ok()) return file.status();
-  const std::string path = JoinPath(place_.directory, SegmentName(log_->end.position.end));
+  const std::string path = JoinPath(place_.directory, SegmentName(base));
   active().Seal();
   log_->segments.push_back(std::make_unique<Segment>(place_.open_segments, path, *std::move(file), header, capacity));
   rolled_ = true;

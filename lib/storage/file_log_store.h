@@ -3,7 +3,7 @@
 // Group commit. The thread takes everything that is queued; consecutive appends become one gathered write and one
 // fdatasync, however many they are, and what arrives meanwhile goes into the next group. So the load sets the size of
 // a group by itself, without a linger or a timer: an idle log syncs at once, a busy one seldom and much. The batch
-// bytes are written from where they lie; the store adds a 32-byte header each and no copy.
+// bytes are written from where they lie; the store adds a 32-byte header each, and copies them only to mask them.
 //
 // Only one group is in flight. Two would hide a write behind a sync, but an fdatasync flushes whatever of the file is
 // dirty, so the second could be on disk in part before the first is known to be: recovery's rule for what a
@@ -52,6 +52,7 @@ class FileLogStore final : public LogStore {
   void ResetTo(LogPosition start, Done done) override;
   void Read(Offset from, size_t max_bytes, ReadDone done) override;
   [[nodiscard]] FileLogRepair* repair() override { return &repair_; }
+  void AdoptQuorumLevel(int level, Random* random) override;
   // Oldest first. Call it between Open and the first other call, or from a callback that reports success.
   [[nodiscard]] const std::vector<std::unique_ptr<Segment>>& segments() const { return log_->segments; }
 
@@ -90,6 +91,7 @@ class FileLogStore final : public LogStore {
   absl::Status CheckContinues(const std::vector<Batch>& batches) const;
   absl::Status Stage(const Batch& batch);
   absl::Status FlushStaged();
+  absl::Status StoreMaskKey();  // if the level allows one, and the log has none
   absl::Status Roll();
   // No descriptor or inode is free for a new segment, so the active one grows beyond its capacity.
   bool CanPostponeRoll(const absl::Status& error);
@@ -111,9 +113,10 @@ class FileLogStore final : public LogStore {
   std::optional<LogPosition> lost_end_;  // set by Open
 
   std::mutex mutex_;
-  std::vector<Call> queue_;  // guarded by mutex_
-  bool scheduled_ = false;   // guarded by mutex_
-  bool stopping_ = false;    // guarded by mutex_
+  std::vector<Call> queue_;           // guarded by mutex_
+  bool scheduled_ = false;            // guarded by mutex_
+  bool stopping_ = false;             // guarded by mutex_
+  std::optional<MaskKey> drawn_key_;  // guarded by mutex_
 
   // The log's thread only.
   absl::Status dead_;
@@ -130,8 +133,8 @@ class FileLogStore final : public LogStore {
   bool is_surgery_postponed_ = false;
 
   std::unique_ptr<Executor> background_;  // zeros ahead of use, trimmed segments
-  SegmentPreparer preparer_;
   SegmentRemover remover_;
+  SegmentPreparer preparer_;
   std::unique_ptr<Executor> executor_;
   Executor* const runner_;  // the same, still valid for a task that the destructor waits for
 };

@@ -48,6 +48,7 @@ inline constexpr absl::string_view kLostTailName = "lost-tail";
 inline constexpr absl::string_view kAcceptLossName = "accept-loss";
 inline constexpr absl::string_view kPreparedSegmentName = "next-segment.tmp";
 inline constexpr absl::string_view kTemporarySuffix = ".tmp";
+inline constexpr absl::string_view kSpareSegmentSuffix = ".spare.tmp";  // follows a trimmed segment's name
 inline constexpr absl::string_view kRecordsPrefix = "quorate-";
 inline constexpr absl::string_view kSegmentSuffix = ".log";
 inline constexpr absl::string_view kSnapshotTemporarySuffix = ".checkpoint.tmp";

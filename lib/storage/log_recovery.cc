@@ -34,16 +34,16 @@ struct SegmentScan {
   std::vector<Batch> batches;  // the valid chain from the start on; they share the memory of the contents
   ChainEnd end;                // of that chain
   uint64_t end_position = 0;
-  bool zero_tail = false;  // nothing but zeros behind it (rule R-07)
-  std::string problem;     // otherwise: why the bytes at end_position are not the next frame
-  Offset synced_through;   // the largest mark in any valid frame header of the file
+  bool blank_tail = false;  // only zeros follow (rule R-07), or in a masked segment no trace of a frame
+  std::string problem;      // otherwise: why the bytes at end_position are not the next frame
+  Offset synced_through;    // the largest mark in any valid frame header of the file
   // The batch at end_position was there as a whole, and has rotted: where the log had ended with it (lost_tail.h).
   std::optional<LogPosition> lost_end;
 };
 
-// `contents` is the whole file, its header checked before. `start` is where the chain begins.
+// `contents` is the whole file, unmasked, and `segment` its header.
 // With `limit`, the chain ends there at the latest: what is behind was to be cut anyway.
-SegmentScan ScanSegment(const Bytes& contents, const FrameCodec& codec, const ChainEnd& start, uint64_t cluster_hash,
+SegmentScan ScanSegment(const Bytes& contents, const SegmentHeader& segment, uint64_t cluster_hash,
                         std::optional<Offset> limit);
 
 namespace {
@@ -78,10 +78,11 @@ bool AllZero(absl::string_view bytes) {
 
 }  // namespace
 
-SegmentScan ScanSegment(const Bytes& contents, const FrameCodec& codec, const ChainEnd& start, uint64_t cluster_hash,
+SegmentScan ScanSegment(const Bytes& contents, const SegmentHeader& segment, uint64_t cluster_hash,
                         std::optional<Offset> limit) {
+  const FrameCodec codec(segment.directory_id, segment.chain.position.end);
   SegmentScan scan;
-  scan.end = start;
+  scan.end = segment.chain;
   scan.end_position = SegmentHeader::kBytes;
   while (scan.end_position < contents.size() && !(limit.has_value() && scan.end.position.end >= *limit)) {
     absl::StatusOr<Batch> batch =
@@ -95,17 +96,19 @@ SegmentScan ScanSegment(const Bytes& contents, const FrameCodec& codec, const Ch
     scan.batches.push_back(*std::move(batch));
   }
   const absl::string_view tail = contents.view().substr(std::min<uint64_t>(scan.end_position, contents.size()));
-  scan.zero_tail = AllZero(tail);
-  if (scan.zero_tail) {
+  scan.blank_tail = AllZero(tail);
+  if (scan.blank_tail) {
     scan.problem.clear();
     return scan;
   }
   if (limit.has_value() && scan.end.position.end >= *limit) return scan;
   if (!limit.has_value()) scan.lost_end = FindLostBatch(contents, codec, scan.end_position, scan.end);
+  scan.blank_tail = segment.mask.has_value() && !scan.lost_end.has_value();
   for (size_t at = 0; at + FrameHeader::kBytes <= tail.size(); at += kFrameAlignment) {
     if (ReadLittleEndian<uint32_t>(tail.data() + at) != FrameHeader::kMagic) continue;
     const absl::StatusOr<FrameHeader> header = codec.Parse(tail.substr(at), scan.end_position + at);
     if (!header.ok()) continue;
+    scan.blank_tail = false;
     scan.synced_through = std::max(scan.synced_through, header->synced_through);
     // Later ones of the same group were there, too.
     if (!scan.lost_end.has_value() || header->base_offset < scan.lost_end->end) continue;
@@ -113,6 +116,7 @@ SegmentScan ScanSegment(const Bytes& contents, const FrameCodec& codec, const Ch
     const absl::StatusOr<Batch> batch = ParseFramedBatch(*header, contents.Slice(batch_at, contents.size() - batch_at));
     if (batch.ok()) scan.lost_end = std::max(*scan.lost_end, LogPosition{batch->epoch(), batch->end_offset()});
   }
+  if (scan.blank_tail) scan.problem.clear();
   return scan;
 }
 
@@ -203,7 +207,7 @@ class Recovery {
     absl::StatusOr<std::unique_ptr<Segment>> segment = ReplaceSegments(place_, bases_, start);
     if (!segment.ok()) return segment.status();
     bases_ = {start.end};
-    checkpoint_ = LogCheckpoint{start, start.end, std::nullopt, std::nullopt};
+    checkpoint_ = LogCheckpoint{start, start.end, std::nullopt, std::nullopt, checkpoint_.mask_key};
     promised_ = true;
     place_.log_sink->Write(LogLevel::kInfo, "storage",
                            absl::StrCat("event=log_reset_finished directory=", place_.directory,
@@ -288,6 +292,7 @@ class Recovery {
     out.path = PathOf(SegmentName(base));
     absl::StatusOr<std::string> contents = ReadFile(place_.files, out.path, kSegmentFileBytesMax);
     if (!contents.ok()) return contents.status();
+    UnmaskSegment(&*contents, checkpoint_.mask_key, base, place_.cluster_hash());
     out.contents = Bytes::FromString(*std::move(contents));
     absl::StatusOr<SegmentHeader> header =
         ParseSegmentHeader(out.contents.view(), place_.cluster_id, place_.directory_id, base, out.path);
@@ -300,15 +305,14 @@ class Recovery {
                                  ", but the segment before it ends at offset ", end_.position.end.value(), " in epoch ",
                                  end_.position.epoch.value(), " with CRC-32C ", end_.crc));
     }
-    const FrameCodec codec(place_.directory_id, base);
-    out.scan = ScanSegment(out.contents, codec, header->chain, place_.cluster_hash(),
-                           is_last ? checkpoint_.truncating : std::nullopt);
+    out.scan =
+        ScanSegment(out.contents, *header, place_.cluster_hash(), is_last ? checkpoint_.truncating : std::nullopt);
     return out;
   }
 
   // A segment is synced before the next one is made: nothing in it can be torn.
   absl::Status JudgeClosed(const Loaded& loaded) {
-    if (loaded.scan.zero_tail) return absl::OkStatus();
+    if (loaded.scan.blank_tail) return absl::OkStatus();
     QUORATE_MARK("C-02");
     return CorruptionError(loaded.path, absl::StrCat(Where(loaded.scan), loaded.scan.problem,
                                                      "; later segments exist, so it was durable once"));
@@ -327,32 +331,36 @@ class Recovery {
   }
 
   // Extends the last segment, or copies it when it holds anything that isn't known to be durable.
-  absl::StatusOr<std::unique_ptr<File>> OpenLast(const Loaded& loaded) {
+  absl::StatusOr<std::unique_ptr<File>> OpenLast(Loaded& loaded) {
     const SegmentScan& scan = loaded.scan;
     const uint64_t size = loaded.contents.size();
     last_capacity_ =
         std::max(std::min(place_.segment_bytes, scan.end_position + kQuickCapacityBytes), scan.end_position);
     const bool durable =
-        scan.zero_tail && scan.end.position.end <= checkpoint_.durable_end && !checkpoint_.truncating.has_value();
+        scan.blank_tail && scan.end.position.end <= checkpoint_.durable_end && !checkpoint_.truncating.has_value();
     if (!durable) {
       LogCopy(loaded);
       const absl::string_view frames =
           loaded.contents.view().substr(SegmentHeader::kBytes, scan.end_position - SegmentHeader::kBytes);
+      loaded.header.mask.reset();
       return MakeSegmentFile(place_.files, place_.directory, loaded.header, frames, last_capacity_, nullptr);
     }
     absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(place_.files, loaded.path, OpenMode::kReadWrite);
     if (!file.ok()) return file.status();
-    if (size < last_capacity_) {
-      if (absl::Status status = (*file)->ZeroFill(size, last_capacity_ - size); !status.ok()) return status;
+    last_capacity_ = std::max(last_capacity_, size);
+    // Pieces of a torn write can't be told from a masked file's former contents, and they have the present mask.
+    const uint64_t from = loaded.header.mask.has_value() ? scan.end_position : size;
+    if (from < last_capacity_) {
+      if (absl::Status status = (*file)->ZeroFill(from, last_capacity_ - from); !status.ok()) return status;
       if (absl::Status status = (*file)->Sync(); !status.ok()) return status;
     }
-    last_capacity_ = std::max(last_capacity_, size);
     return file;
   }
 
   absl::Status MoveCheckpoint() {
     const bool promised = promised_ || checkpoint_.truncating.has_value();
-    const LogCheckpoint next{checkpoint_.log_start, end_.position.end, std::nullopt, std::nullopt};
+    const LogCheckpoint next{checkpoint_.log_start, end_.position.end, std::nullopt, std::nullopt,
+                             checkpoint_.mask_key};
     if (next == checkpoint_ && !promised) return absl::OkStatus();
     checkpoint_ = next;
     if (absl::Status status = checkpoint_file_.Write(EncodeCheckpoint(next)); !status.ok()) return status;
@@ -366,7 +374,7 @@ class Recovery {
   }
 
   void LogCopy(const Loaded& loaded) const {
-    const bool torn = !loaded.scan.zero_tail && !checkpoint_.truncating.has_value();
+    const bool torn = !loaded.scan.blank_tail && !checkpoint_.truncating.has_value();
     if (torn) QUORATE_MARK("C-01");
     place_.log_sink->Write(torn ? LogLevel::kWarning : LogLevel::kInfo, "storage",
                            absl::StrCat("event=", torn ? "torn_tail_cut" : "tail_made_durable", " file=", loaded.path,

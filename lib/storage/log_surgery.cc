@@ -91,7 +91,8 @@ absl::StatusOr<std::vector<TrimmedSegment>> TrimLog(LogPosition start, Recovered
   std::vector<TrimmedSegment> leftovers;
   while (leftovers.size() + 1 < segments.size() && segments[leftovers.size() + 1]->base() <= start.end) {
     const Segment& segment = *segments[leftovers.size()];
-    leftovers.push_back({segment.path(), segment.file()});
+    leftovers.push_back({segment.path(), segment.base(), segment.file(),
+                         std::max(segment.capacity(), segment.end_position()), segment.file()->mask().has_value()});
   }
   // What is removed lies below the new start, whole; the last segment is being written to.
   if (!QUORATE_INVARIANT(
@@ -114,7 +115,7 @@ absl::Status ResetLog(const LogPlace& place, LogPosition start, RecoveredLog* lo
   if (!segment.ok()) return segment.status();
   log->segments.push_back(*std::move(segment));
   log->end = ChainEnd{start, 0};
-  log->checkpoint = LogCheckpoint{start, start.end, std::nullopt, std::nullopt};
+  log->checkpoint = LogCheckpoint{start, start.end, std::nullopt, std::nullopt, log->checkpoint.mask_key};
   return WriteCheckpointTwice(log);
 }
 
@@ -146,32 +147,67 @@ void SegmentRemover::Add(std::vector<TrimmedSegment> segments) {
 }
 
 void SegmentRemover::Work() {
-  if (RemoveOne()) return;
+  if (RemoveOne(/*may_keep=*/true)) return;
   std::lock_guard<std::mutex> lock(mutex_);
   if (!trimmed_.empty()) executor_->PostAt(clock_->Now() + kPauseForReaders, [this] { Work(); });
 }
 
 void SegmentRemover::Finish() {
-  while (RemoveOne()) {
+  while (RemoveOne(/*may_keep=*/false)) {
+  }
+  std::lock_guard<std::mutex> removing(removing_);
+  for (const Offset base : std::exchange(spares_, {})) Remove(SparePath(base));
+}
+
+bool SegmentRemover::RemoveOne(bool may_keep) {
+  std::lock_guard<std::mutex> removing(removing_);
+  TrimmedSegment segment;
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    const auto is_unread = [](const TrimmedSegment& each) { return each.readers.expired(); };
+    const auto unread = std::find_if(trimmed_.begin(), trimmed_.end(), is_unread);
+    if (unread == trimmed_.end()) return false;
+    segment = std::move(*unread);
+    trimmed_.erase(unread);
+  }
+  if (!may_keep || !KeepAsSpare(segment)) Remove(segment.path);
+  return true;
+}
+
+bool SegmentRemover::KeepAsSpare(const TrimmedSegment& segment) {
+  FileSystem& files = *place_.files;
+  if (!segment.is_masked || segment.bytes != place_.segment_bytes) return false;
+  if (spares_.size() == kSparesMax || !files.IsOnlyName(segment.path)) return false;
+  if (files.FreeBytes(place_.directory).value_or(0) < kFreeSegmentsForSpare * place_.segment_bytes) return false;
+  if (!files.Rename(segment.path, SparePath(segment.base)).ok()) return false;
+  spares_.push_back(segment.base);
+  executor_->PostAt(clock_->Now() + kSpareTime, [this, base = segment.base] {
+    std::lock_guard<std::mutex> removing(removing_);
+    if (std::erase(spares_, base) > 0) Remove(SparePath(base));
+  });
+  return true;
+}
+
+std::optional<Offset> SegmentRemover::TakeSpare(const std::string& path) {
+  std::lock_guard<std::mutex> removing(removing_);
+  if (spares_.empty()) return std::nullopt;
+  const Offset base = spares_.front();
+  spares_.pop_front();
+  if (place_.files->Rename(SparePath(base), path).ok()) return base;
+  Remove(SparePath(base));
+  return std::nullopt;
+}
+
+void SegmentRemover::Remove(const std::string& path) const {
+  if (absl::Status status = place_.files->Remove(path); !status.ok()) {
+    place_.log_sink->Write(
+        LogLevel::kWarning, "storage",
+        absl::StrCat("event=segment_removal_failed file=", path, " error=\"", status.message(), "\""));
   }
 }
 
-bool SegmentRemover::RemoveOne() {
-  std::lock_guard<std::mutex> removing(removing_);
-  std::string path;
-  {
-    std::lock_guard<std::mutex> lock(mutex_);
-    const auto is_unread = [](const TrimmedSegment& segment) { return segment.readers.expired(); };
-    const auto unread = std::find_if(trimmed_.begin(), trimmed_.end(), is_unread);
-    if (unread == trimmed_.end()) return false;
-    path = std::move(unread->path);
-    trimmed_.erase(unread);
-  }
-  if (absl::Status status = files_->Remove(path); !status.ok()) {
-    log_sink_->Write(LogLevel::kWarning, "storage",
-                     absl::StrCat("event=segment_removal_failed file=", path, " error=\"", status.message(), "\""));
-  }
-  return true;
+std::string SegmentRemover::SparePath(Offset base) const {
+  return JoinPath(place_.directory, absl::StrCat(SegmentName(base), kSpareSegmentSuffix));
 }
 
 }  // namespace quorate::storage

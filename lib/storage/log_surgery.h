@@ -23,6 +23,7 @@
 #include <deque>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -50,7 +51,10 @@ absl::Status TruncateLog(const LogPlace& place, const LogBoundary& boundary, Rec
 absl::Status CheckTrim(const RecoveredLog& log, LogPosition start);
 struct TrimmedSegment {
   std::string path;
+  Offset base;
   std::weak_ptr<const SegmentFile> readers;
+  uint64_t bytes = 0;
+  bool is_masked = false;
 };
 // All of the log is durable when this is called. Returns the files to be removed, oldest first.
 absl::StatusOr<std::vector<TrimmedSegment>> TrimLog(LogPosition start, RecoveredLog* log);
@@ -61,12 +65,19 @@ absl::Status ResetLog(const LogPlace& place, LogPosition start, RecoveredLog* lo
 absl::StatusOr<std::unique_ptr<Segment>> ReplaceSegments(const LogPlace& place, const std::vector<Offset>& bases,
                                                          LogPosition start);
 
-// Removes files one by one, each after its last reader, who may have to open it again. Thread-safe. Outlives the tasks
-// of `executor`.
+// Removes files one by one, each after its last reader, who may have to open it again. It keeps a few masked ones for a
+// while, as spares for new segments. Thread-safe. Outlives the tasks of `executor`.
 class SegmentRemover {
  public:
-  SegmentRemover(FileSystem* files, std::shared_ptr<LogSink> log_sink, Clock* clock, Executor* executor)
-      : files_(files), log_sink_(std::move(log_sink)), clock_(clock), executor_(executor) {}
+  static constexpr size_t kSparesMax = 4;
+  // A log that rolls more seldom gains little from a spare.
+  static constexpr absl::Duration kSpareTime = absl::Seconds(10);
+  // Spares take only space that nobody is short of.
+  static constexpr uint64_t kFreeSegmentsForSpare = 64;
+
+  // `place` outlives this object.
+  SegmentRemover(const LogPlace& place, Clock* clock, Executor* executor)
+      : place_(place), clock_(clock), executor_(executor) {}
   SegmentRemover(const SegmentRemover&) = delete;
   SegmentRemover& operator=(const SegmentRemover&) = delete;
 
@@ -74,16 +85,22 @@ class SegmentRemover {
   // What isn't removed yet is removed now, by the caller: its names may be wanted. An error of one is logged and
   // otherwise no trouble: the next start removes it.
   void Finish();
+  // See SegmentPreparer::TakeSpare.
+  std::optional<Offset> TakeSpare(const std::string& path);
 
  private:
   void Work();
-  bool RemoveOne();
+  bool RemoveOne(bool may_keep);
+  // From here on: with removing_.
+  bool KeepAsSpare(const TrimmedSegment& segment);
+  void Remove(const std::string& path) const;
+  [[nodiscard]] std::string SparePath(Offset base) const;
 
-  FileSystem* const files_;
-  const std::shared_ptr<LogSink> log_sink_;
+  const LogPlace& place_;
   Clock* const clock_;
   Executor* const executor_;
-  std::mutex removing_;  // held during one removal; taken before mutex_
+  std::mutex removing_;        // held during one removal; taken before mutex_
+  std::deque<Offset> spares_;  // guarded by removing_; their bases, the oldest first
   std::mutex mutex_;
   std::deque<TrimmedSegment> trimmed_;  // guarded by mutex_
 };

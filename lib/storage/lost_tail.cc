@@ -120,7 +120,8 @@ std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec
   const bool fits = header->base_offset == chain.position.end && follows &&
                     header->batch_bytes >= Batch::kHeaderBytes && header->batch_bytes <= file.size() - at;
   const std::optional<std::string> batch = fits ? RepairOneByte(file, at, at + header->batch_bytes) : std::nullopt;
-  if (!batch.has_value()) return std::nullopt;
+  // A torn batch has such a checksum by chance, but seldom records that fill it.
+  if (!batch.has_value() || !ReconstructBatch(file.substr(at, header->batch_bytes)).has_value()) return std::nullopt;
   return LogPosition{Epoch(ReadLittleEndian<int32_t>(batch->data() + kEpochAt)),
                      chain.position.end + ReadLittleEndian<uint32_t>(batch->data() + kRecordCountAt)};
 }

@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/descriptor_wait.h"
 #include "base/hard_links.h"
+#include "base/platform.h"
+#include "base/simulation.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
 
@@ -14,13 +16,15 @@ namespace quorate::storage {
 namespace {
 
 constexpr uint64_t kScanChunkBytes = 256u << 10;
+// The masked bytes of one write are still in the processor's cache when the kernel copies them.
+constexpr size_t kMaskedWriteBytesMax = 256u << 10;
 
 }  // namespace
 
 Segment::Segment(std::shared_ptr<OpenSegments> open_segments, std::string path, std::unique_ptr<File> file,
                  const SegmentHeader& header, uint64_t capacity)
     : writable_(std::move(file)),
-      file_(std::make_shared<SegmentFile>(std::move(open_segments), std::move(path), writable_)),
+      file_(std::make_shared<SegmentFile>(std::move(open_segments), std::move(path), header.mask, writable_)),
       codec_(header.directory_id, header.chain.position.end),
       start_(header.chain),
       capacity_(capacity),
@@ -29,6 +33,28 @@ Segment::Segment(std::shared_ptr<OpenSegments> open_segments, std::string path, 
 void Segment::Seal() {
   file_->Open().IgnoreError();  // it is open already, and now counts as recently used
   writable_.reset();
+  masked_ = std::vector<char>();
+}
+
+absl::Status Segment::Write(uint64_t position, absl::Span<const absl::string_view> pieces) {
+  const std::optional<SegmentMask>& mask = file_->mask();
+  if (!mask.has_value()) return writable_->WriteAt(position, pieces);
+  size_t used = 0;
+  for (absl::string_view piece : pieces) {
+    while (!piece.empty()) {
+      if (used == kMaskedWriteBytesMax) {
+        absl::Status status = writable_->WriteAt(position, {absl::string_view(masked_.data(), used)});
+        if (!status.ok()) return status;
+        position += std::exchange(used, 0);
+      }
+      const absl::string_view part = piece.substr(0, kMaskedWriteBytesMax - used);
+      masked_.resize(std::max(masked_.size(), used + part.size()));
+      mask->Apply(position + used, part, masked_.data() + used);
+      used += part.size();
+      piece.remove_prefix(part.size());
+    }
+  }
+  return writable_->WriteAt(position, {absl::string_view(masked_.data(), used)});
 }
 
 void Segment::Add(const Batch& batch) {
@@ -162,6 +188,8 @@ constexpr uint64_t kFillStepBytes = 512u << 10;
 // Zeros spare each sync a change of the file's metadata, and double the bytes written. From here on the bytes cost
 // more.
 constexpr uint64_t kBytesPerSyncWithoutZeros = 256u << 10;
+// Linux reads no more than its read-ahead for one request, and this is the default.
+constexpr uint64_t kFetchStepBytes = 128u << 10;
 
 // Removes a half-made file and returns `error`. The file may hold the disk's last free blocks, which the log needs to
 // go on in its old segment, and a snapshot needs to shorten the log.
@@ -202,17 +230,18 @@ absl::StatusOr<std::unique_ptr<File>> MakeSegmentFile(FileSystem* files, const s
 }
 
 SegmentPreparer::SegmentPreparer(FileSystem* files, std::string directory, uint64_t bytes, Executor* executor,
-                                 std::shared_ptr<LogSink> log_sink)
+                                 std::shared_ptr<LogSink> log_sink, TakeSpare take_spare)
     : files_(files),
       directory_(std::move(directory)),
       bytes_(bytes),
       log_sink_(std::move(log_sink)),
-      executor_(executor) {}
+      executor_(executor),
+      take_spare_(std::move(take_spare)) {}
 
 void SegmentPreparer::Start() {
   {
     std::lock_guard<std::mutex> lock(mutex_);
-    if (working_ || ready_ != nullptr) return;
+    if (working_ || ready_.file != nullptr) return;
     working_ = true;
   }
   executor_->Post([this] { Prepare(); });
@@ -230,14 +259,15 @@ bool SegmentPreparer::Allocate(File* file) {
   return io->Detach(file).ok() && is_allocated;
 }
 
-std::unique_ptr<File> SegmentPreparer::Take() {
+PreparedSegment SegmentPreparer::Take() {
   std::lock_guard<std::mutex> lock(mutex_);
-  return std::move(ready_);
+  return std::exchange(ready_, {});
 }
 
 void SegmentPreparer::Prepare() {
   const NoDescriptorWait fails_at_once;  // the next commit tries again
-  absl::StatusOr<std::unique_ptr<File>> file = MakeFile();
+  const std::optional<Offset> spare = take_spare_(JoinPath(directory_, kPreparedSegmentName));
+  absl::StatusOr<std::unique_ptr<File>> file = spare.has_value() ? ReuseFile() : MakeFile();
   // Every commit starts another attempt, so only the first of several failures in a row is logged.
   const bool failed_before = std::exchange(failed_, !file.ok());
   if (!file.ok() && !failed_before && !stopping_) {
@@ -247,7 +277,25 @@ void SegmentPreparer::Prepare() {
   }
   std::lock_guard<std::mutex> lock(mutex_);
   working_ = false;
-  if (file.ok()) ready_ = *std::move(file);
+  if (file.ok()) ready_ = {*std::move(file), spare.value_or(kNoOffset)};
+}
+
+absl::StatusOr<std::unique_ptr<File>> SegmentPreparer::ReuseFile() {
+  const std::string path = JoinPath(directory_, kPreparedSegmentName);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files_, path, OpenMode::kReadWrite);
+  absl::Status status = file.status();
+  // The old name must not come back to a file with new contents.
+  if (status.ok()) status = files_->SyncDirectory(directory_);
+  // If the disk loses the new header's write, a repair must find no header rather than another segment's.
+  if (status.ok()) status = (*file)->ZeroFill(0, SegmentHeader::kBytes);
+  if (status.ok()) status = (*file)->Sync();
+  if (!status.ok()) return AbandonSegmentFile(files_, path, std::move(status));
+  // An append to a part of a page that isn't cached would wait for a read.
+  for (uint64_t at = 0; (*file)->descriptor() >= 0 && at < bytes_ && !stopping_; at += kFetchStepBytes) {
+    platform::FetchPages((*file)->descriptor(), at, kFetchStepBytes);
+  }
+  QUORATE_MARK("segment-reused");
+  return file;
 }
 
 absl::StatusOr<std::unique_ptr<File>> SegmentPreparer::MakeFile() {

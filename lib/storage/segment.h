@@ -12,9 +12,11 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -33,7 +35,7 @@ class Segment {
  public:
   static constexpr uint64_t kIndexBytes = 16u << 10;
 
-  // `capacity` is how much of the file is there and zero behind the frames. The file stays open until Seal.
+  // `capacity` is how much of the file has its blocks. The file stays open until Seal.
   Segment(std::shared_ptr<OpenSegments> open_segments, std::string path, std::unique_ptr<File> file,
           const SegmentHeader& header, uint64_t capacity);
 
@@ -62,9 +64,7 @@ class Segment {
   void AddGap(uint64_t bytes, Offset end);
   void ForgetFrames();
   absl::Status ReadHead(uint64_t bytes, std::string* out) const { return file_->ReadAt(0, bytes, out); }
-  absl::Status Write(uint64_t position, absl::Span<const absl::string_view> pieces) {
-    return writable_->WriteAt(position, pieces);
-  }
+  absl::Status Write(uint64_t position, absl::Span<const absl::string_view> pieces);
   absl::Status Sync() { return writable_->Sync(); }
   // Lets the file close. All of it is synced, and nothing is written any more before a CutAt.
   void Seal();
@@ -102,6 +102,7 @@ class Segment {
   Offset end_;
   uint64_t end_position_ = SegmentHeader::kBytes;
   std::vector<IndexEntry> index_;
+  std::vector<char> masked_;  // of the write under way; kept for its memory until Seal
 };
 
 // ---- Segment files --------------------------------------------------------------------------------------------------
@@ -116,24 +117,33 @@ class Segment {
 // use, on another thread, in a file of its own: zeros that are written behind the data in the same file
 // would be flushed by the next commit's fdatasync, with the journal. It goes in small steps, each synced, because
 // a large heap of dirty zeros would stand before the log in the disk's queue; and it starts when the first segment in
-// use is half full, because many a metadata log never gets there, and at once in those after it.
+// use is half full, because many a metadata log never gets there, and at once in those after it. If a masked
+// segment was trimmed lately, its file takes the place of the zeros (segment_mask.h).
 
 // A segment that can't wait for its zeros gets this much of them, ahead of what it already holds.
 inline constexpr uint64_t kQuickCapacityBytes = 4u << 20;
 
 // Makes the segment of `header` in `directory` and returns its open file. `frames` go behind the header; the file
-// is zero up to `capacity`. `prepared`, if any, is an open file with the name kPreparedSegmentName that is zero-filled
-// and synced already; else the file is made anew. Durable when it returns.
+// is zero up to `capacity`. `prepared`, if any, is an open file from SegmentPreparer, which is synced already and
+// needn't be zero; else the file is made anew. Durable when it returns.
 absl::StatusOr<std::unique_ptr<File>> MakeSegmentFile(FileSystem* files, const std::string& directory,
                                                       const SegmentHeader& header, absl::string_view frames,
                                                       uint64_t capacity, std::unique_ptr<File> prepared);
 
-// Keeps one zero-filled file ready. Start and Take come from one thread.
+struct PreparedSegment {
+  std::unique_ptr<File> file = nullptr;  // named kPreparedSegmentName
+  Offset former_base = kNoOffset;        // of the segment that it still holds; kNoOffset: it is zero-filled
+};
+
+// Keeps one file ready. Start and Take come from one thread.
 class SegmentPreparer {
  public:
+  // Gives a trimmed segment's file that name, and returns its base offset. nullopt: there is none.
+  using TakeSpare = absl::AnyInvocable<std::optional<Offset>(const std::string& path)>;
+
   // Outlives the tasks of `executor`.
   SegmentPreparer(FileSystem* files, std::string directory, uint64_t bytes, Executor* executor,
-                  std::shared_ptr<LogSink> log_sink);
+                  std::shared_ptr<LogSink> log_sink, TakeSpare take_spare);
   SegmentPreparer(const SegmentPreparer&) = delete;
   SegmentPreparer& operator=(const SegmentPreparer&) = delete;
 
@@ -143,13 +153,14 @@ class SegmentPreparer {
   void NoteSync(uint64_t bytes);
   // The prepared file, or null when there is none yet (or it failed: then a Start tries again). Its name
   // must be free (renamed) before the next Start.
-  std::unique_ptr<File> Take();
+  PreparedSegment Take();
   // The work under way, if any, ends soon.
   void Stop() { stopping_ = true; }
 
  private:
   void Prepare();
   absl::StatusOr<std::unique_ptr<File>> MakeFile();
+  absl::StatusOr<std::unique_ptr<File>> ReuseFile();
   bool Allocate(File* file);
 
   FileSystem* const files_;
@@ -157,12 +168,13 @@ class SegmentPreparer {
   const uint64_t bytes_;
   const std::shared_ptr<LogSink> log_sink_;
   Executor* const executor_;
+  TakeSpare take_spare_;
   std::atomic<bool> stopping_{false};
   std::atomic<uint64_t> bytes_per_sync_{0};
   bool failed_ = false;  // the last attempt failed; only Prepare uses it
   std::mutex mutex_;
-  bool working_ = false;         // guarded by mutex_
-  std::unique_ptr<File> ready_;  // guarded by mutex_
+  bool working_ = false;   // guarded by mutex_
+  PreparedSegment ready_;  // guarded by mutex_
 };
 
 }  // namespace quorate::storage

@@ -68,7 +68,9 @@ absl::StatusOr<std::shared_ptr<File>> SegmentFile::Open() const {
 
 absl::Status SegmentFile::ReadAt(uint64_t position, size_t length, std::string* out) const {
   const absl::StatusOr<std::shared_ptr<File>> file = Open();
-  return file.ok() ? (*file)->ReadAt(position, length, out) : file.status();
+  absl::Status status = file.ok() ? (*file)->ReadAt(position, length, out) : file.status();
+  if (status.ok() && mask_.has_value()) mask_->Unmask(position, out);
+  return status;
 }
 
 }  // namespace quorate::storage

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -21,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "base/mutex.h"
 #include "quorate/file_system.h"
+#include "storage/segment_mask.h"
 
 namespace quorate::storage {
 
@@ -50,15 +52,18 @@ class OpenSegments {
 // A segment's file, open or not. A trimmed segment keeps its name until this object is destroyed (SegmentRemover).
 class SegmentFile {
  public:
-  SegmentFile(std::shared_ptr<OpenSegments> open_segments, std::string path, const std::shared_ptr<File>& file)
-      : open_segments_(std::move(open_segments)), path_(std::move(path)), file_(file) {}
+  SegmentFile(std::shared_ptr<OpenSegments> open_segments, std::string path, const std::optional<SegmentMask>& mask,
+              const std::shared_ptr<File>& file)
+      : open_segments_(std::move(open_segments)), path_(std::move(path)), mask_(mask), file_(file) {}
   ~SegmentFile();
   SegmentFile(const SegmentFile&) = delete;
   SegmentFile& operator=(const SegmentFile&) = delete;
 
   [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] const std::optional<SegmentMask>& mask() const { return mask_; }
   // The file stays open while anybody holds the result, and further calls return the same object meanwhile.
   absl::StatusOr<std::shared_ptr<File>> Open() const;
+  // Returns unmasked bytes.
   absl::Status ReadAt(uint64_t position, size_t length, std::string* out) const;
 
  private:
@@ -66,6 +71,7 @@ class SegmentFile {
 
   const std::shared_ptr<OpenSegments> open_segments_;
   const std::string path_;
+  const std::optional<SegmentMask> mask_;
   mutable Mutex mutex_;
   mutable std::weak_ptr<File> file_ QUORATE_GUARDED_BY(mutex_);
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "base/little_endian.h"
@@ -13,6 +14,9 @@ namespace {
 
 constexpr uint32_t kSegmentMagic = 0x31535251;
 constexpr uint32_t kSegmentVersion = 1;
+constexpr uint32_t kMaskedSegmentVersion = 2;
+constexpr size_t kSegmentVersionAt = 4;
+constexpr size_t kMaskAt = 56;
 constexpr size_t kHeaderCrcAt = SegmentHeader::kBytes - sizeof(uint32_t);
 
 constexpr size_t kBatchBytesAt = 4;
@@ -35,18 +39,29 @@ Id TakeId(ByteReader* reader) {
   return Id(Uuid(high, reader->Take<uint64_t>()));
 }
 
+bool IsKnownSegmentVersion(uint32_t version) { return version == kSegmentVersion || version == kMaskedSegmentVersion; }
+
+// `block` is an intact header.
+std::optional<SegmentMask> MaskInHeader(absl::string_view block) {
+  if (ReadLittleEndian<uint32_t>(block.data() + kSegmentVersionAt) != kMaskedSegmentVersion) return std::nullopt;
+  SegmentMask mask;
+  block.copy(mask.bytes.data(), mask.bytes.size(), kMaskAt);
+  return mask;
+}
+
 }  // namespace
 
 std::string EncodeSegmentHeader(const SegmentHeader& header) {
   std::string out;
   out.reserve(SegmentHeader::kBytes);
   AppendLittleEndian(kSegmentMagic, &out);
-  AppendLittleEndian(kSegmentVersion, &out);
+  AppendLittleEndian(header.mask.has_value() ? kMaskedSegmentVersion : kSegmentVersion, &out);
   AppendId(header.cluster_id, &out);
   AppendId(header.directory_id, &out);
   AppendLittleEndian(header.chain.position.end.value(), &out);
   AppendLittleEndian(header.chain.position.epoch.value(), &out);
   AppendLittleEndian(header.chain.crc, &out);
+  if (header.mask.has_value()) out.append(header.mask->bytes.data(), SegmentMask::kBytes);
   out.resize(kHeaderCrcAt);
   AppendLittleEndian(Crc32c(out), &out);
   return out;
@@ -60,7 +75,7 @@ bool IsSegmentHeaderIntact(absl::string_view block) {
 std::optional<std::pair<ClusterId, DirectoryId>> OwnerOfSegment(absl::string_view block) {
   if (!IsSegmentHeaderIntact(block)) return std::nullopt;
   ByteReader reader(block);
-  if (reader.Take<uint32_t>() != kSegmentMagic || reader.Take<uint32_t>() != kSegmentVersion) return std::nullopt;
+  if (reader.Take<uint32_t>() != kSegmentMagic || !IsKnownSegmentVersion(reader.Take<uint32_t>())) return std::nullopt;
   const auto cluster = TakeId<ClusterId>(&reader);
   return std::pair(cluster, TakeId<DirectoryId>(&reader));
 }
@@ -80,8 +95,8 @@ absl::StatusOr<SegmentHeader> ParseSegmentHeader(absl::string_view block, Cluste
   if (crc != actual) {
     return CorruptionError(path, absl::StrCat("the header at byte 0 has CRC-32C ", actual, ", it says ", crc));
   }
-  if (const auto version = reader.Take<uint32_t>(); version != kSegmentVersion) {
-    return CorruptionError(path, absl::StrCat("format version ", version, ", this build reads version 1"));
+  if (const auto version = reader.Take<uint32_t>(); !IsKnownSegmentVersion(version)) {
+    return CorruptionError(path, absl::StrCat("format version ", version, ", this build reads version 1 or 2"));
   }
   SegmentHeader header;
   header.cluster_id = TakeId<ClusterId>(&reader);
@@ -89,6 +104,7 @@ absl::StatusOr<SegmentHeader> ParseSegmentHeader(absl::string_view block, Cluste
   header.chain.position.end = Offset(reader.Take<int64_t>());
   header.chain.position.epoch = Epoch(reader.Take<int32_t>());
   header.chain.crc = reader.Take<uint32_t>();
+  header.mask = MaskInHeader(block);
   if (header.cluster_id != cluster || header.directory_id != directory) {
     return CorruptionError(path, absl::StrCat("it belongs to cluster ", header.cluster_id.ToString(), ", directory ",
                                               header.directory_id.ToString(), "; this is cluster ", cluster.ToString(),
@@ -99,6 +115,22 @@ absl::StatusOr<SegmentHeader> ParseSegmentHeader(absl::string_view block, Cluste
                                               header.chain.position.end.value(), ", the name says otherwise"));
   }
   return header;
+}
+
+bool UnmaskSegment(std::string* contents, const std::optional<MaskKey>& key, Offset base, uint64_t cluster_hash) {
+  if (IsSegmentHeaderIntact(*contents)) {
+    const std::optional<SegmentMask> mask = MaskInHeader(*contents);
+    if (mask.has_value()) mask->Unmask(0, contents);
+    return mask.has_value();
+  }
+  if (!key.has_value() || contents->size() <= SegmentHeader::kBytes) return false;
+  const SegmentMask mask = SegmentMask::Of(*key, base);
+  mask.Unmask(0, contents);
+  std::string in_every_batch;
+  AppendLittleEndian(cluster_hash, &in_every_batch);
+  if (absl::StrContains(absl::string_view(*contents).substr(SegmentHeader::kBytes), in_every_batch)) return true;
+  mask.Unmask(0, contents);  // back to what it was
+  return false;
 }
 
 FrameCodec::FrameCodec(DirectoryId directory, Offset segment_base) {

@@ -1,4 +1,5 @@
-// The bytes of a segment: a header block, then frames, then zeros (docs/internals/formats/segment.md).
+// The bytes of a segment: a header block, then frames, then zeros (docs/internals/formats/segment.md). Version 2 masks
+// its frames, and anything may follow them (segment_mask.h).
 //
 // A frame is a small header that belongs to this node's log, followed by the batch as the leader made it.
 // The header holds what a batch can't know, because the same batch lies in every replica's log: how
@@ -8,13 +9,14 @@
 //
 // Segment header, little endian:                     Frame header, little endian:
 //    0 u32 magic "QRS1"                                 0 u32 magic "QRF1"
-//    4 u32 version = 1                                  4 u32 length of the batch
+//    4 u32 version, 1 or 2                              4 u32 length of the batch
 //    8 u64 u64 cluster id, high and low                 8 i64 base offset of the batch
 //   24 u64 u64 directory id, high and low              16 i64 synced_through
 //   40 i64 base offset                                 24 u32 CRC of the batch before (0: none)
 //   48 i32 epoch of the batch before (0: none)         28 u32 CRC-32C of directory id, segment base, position of
 //   52 u32 CRC of the batch before (0: none)                  the frame, and [0, 28)
-// 4092 u32 CRC-32C of [0, 4092)                        32 the batch, then zeros up to a multiple of 8
+//   56 the mask of version 2, 32 bytes                32 the batch, then zeros up to a multiple of 8
+// 4092 u32 CRC-32C of [0, 4092)
 #ifndef QUORATE_STORAGE_SEGMENT_FORMAT_H_
 #define QUORATE_STORAGE_SEGMENT_FORMAT_H_
 
@@ -29,6 +31,7 @@
 #include "quorate/batch.h"
 #include "quorate/types.h"
 #include "storage/layout.h"
+#include "storage/segment_mask.h"
 
 namespace quorate::storage {
 
@@ -44,6 +47,7 @@ struct SegmentHeader {
   ClusterId cluster_id;
   DirectoryId directory_id;
   ChainEnd chain;  // position.end is the segment's base offset
+  std::optional<SegmentMask> mask = std::nullopt;
 };
 
 std::string EncodeSegmentHeader(const SegmentHeader& header);
@@ -54,6 +58,8 @@ std::optional<std::pair<ClusterId, DirectoryId>> OwnerOfSegment(absl::string_vie
 // kCorruption (naming `path`) unless `block` is the header of the segment with this base in this directory.
 absl::StatusOr<SegmentHeader> ParseSegmentHeader(absl::string_view block, ClusterId cluster, DirectoryId directory,
                                                  Offset base, absl::string_view path);
+// Unmasks a whole segment if it is masked, and returns whether it was. `key` serves if the header is damaged.
+bool UnmaskSegment(std::string* contents, const std::optional<MaskKey>& key, Offset base, uint64_t cluster_hash);
 
 struct FrameHeader {
   static constexpr size_t kBytes = 32;

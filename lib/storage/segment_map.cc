@@ -66,6 +66,11 @@ class PieceFinder {
     return piece;
   }
 
+  [[nodiscard]] bool HasFrameFrom(uint64_t position) const {
+    while (position < contents_.size() && !HeaderAt(position).has_value()) position += kFrameAlignment;
+    return position < contents_.size();
+  }
+
  private:
   [[nodiscard]] std::optional<FrameHeader> HeaderAt(uint64_t position) const {
     if (position + FrameHeader::kBytes > contents_.size()) return std::nullopt;
@@ -102,7 +107,7 @@ std::optional<ChainEnd> SegmentPiece::ChainAfter() const {
   return ChainEnd{{batch->epoch(), end}, batch->crc()};
 }
 
-absl::StatusOr<SegmentMap> SegmentMap::Of(const LogPlace& place, Offset base, const Bytes& contents,
+absl::StatusOr<SegmentMap> SegmentMap::Of(const LogPlace& place, Offset base, const Bytes& contents, bool was_masked,
                                           std::optional<Offset> end, Offset durable) {
   SegmentMap map{.path = JoinPath(place.directory, SegmentName(base)), .base = base};
   if (IsSegmentHeaderIntact(contents.view())) {
@@ -127,8 +132,9 @@ absl::StatusOr<SegmentMap> SegmentMap::Of(const LogPlace& place, Offset base, co
     map.pieces.push_back(std::move(piece));
   }
   if (!end.has_value()) DropTornWrite(durable, &map.pieces);
-  map.changed = (!map.start.has_value() && contents.size() > 0) ||
-                contents.view().find_first_not_of('\0', position) != absl::string_view::npos ||
+  const bool has_tail = was_masked ? finder.HasFrameFrom(position)
+                                   : contents.view().find_first_not_of('\0', position) != absl::string_view::npos;
+  map.changed = (!map.start.has_value() && contents.size() > 0) || has_tail ||
                 std::any_of(map.pieces.begin(), map.pieces.end(),
                             [](const SegmentPiece& piece) { return piece.intact && !piece.header.has_value(); });
   return map;

@@ -40,7 +40,8 @@ struct SegmentPiece {
 struct SegmentMap {
   // `end` is where the segment is known to end. Without it, the map leaves out a torn write at or above `durable`, or
   // above a frame's mark. Fails if the file is another directory's, or its intact frames contradict each other.
-  static absl::StatusOr<SegmentMap> Of(const LogPlace& place, Offset base, const Bytes& contents,
+  // `contents` are unmasked.
+  static absl::StatusOr<SegmentMap> Of(const LogPlace& place, Offset base, const Bytes& contents, bool was_masked,
                                        std::optional<Offset> end, Offset durable);
 
   // If there is damage below `log_start`, or `start` is unknown, the segment begins at `log_start` from now on.

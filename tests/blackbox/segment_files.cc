@@ -22,7 +22,11 @@ std::vector<std::string> SegmentsOf(const std::string& directory) {
 int64_t BaseOffsetOf(const std::string& segment) { return std::stoll(std::filesystem::path(segment).stem().string()); }
 
 std::vector<Frame> FramesOf(const std::string& segment) {
-  const std::string bytes = testing::ReadText(segment);
+  std::string bytes = testing::ReadText(segment);
+  if (bytes.size() > kSegmentHeaderBytes && bytes[4] == 2) {  // version 2 has a mask at byte 56
+    for (size_t at = kSegmentHeaderBytes; at < bytes.size(); ++at)
+      bytes[at] = static_cast<char>(bytes[at] ^ bytes[56 + at % 32]);
+  }
   std::vector<Frame> frames;
   for (uint64_t at = kSegmentHeaderBytes; at + kFrameHeaderBytes <= bytes.size();) {
     if (bytes.compare(at, 4, "QRF1") != 0) break;

@@ -79,6 +79,7 @@ const std::vector<Mutant>& Mutants() {
       {"R-03", "the log is trimmed before the snapshot is verified", ""},
       {"R-04", "a corrupt batch is cut off like a torn one", ""},
       {"R-06", "what a start finds at the end of the log is taken for durable", ""},
+      {"R-12", "the frames of a reused segment's earlier use are read as new", ""},
       {"S-01", "a repeated proposal is applied again", "I-21"},
       {"S-02", "a snapshot lacks the proposals that its sessions have applied", ""},
       {"S-03", "a proposal of an expired session is applied", ""},
@@ -116,6 +117,7 @@ Hunt HuntFor(const Mutant& mutant, uint64_t first, uint64_t seeds_max) {
     SimulationPlan plan = DrawPlan(seed);
     if (absl::StartsWith(mutant.id, "S-")) DrawSessions(&plan);
     if (absl::StartsWith(mutant.id, "D-")) DrawDatabase(&plan);
+    if (mutant.id == "R-12") plan.config.segment_bytes = plan.config.snapshot_log_bytes = 8 << 10;
     const bool needs_disasters = mutant.id == "H-02" || mutant.id == "M-44";
     const RunResult result = absl::StartsWith(mutant.id, "L-")    ? RunMemberChanges(seed, options)
                              : absl::StartsWith(mutant.id, "W-7") ? RunCoordination(seed, options)

@@ -11,6 +11,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/xoshiro.h"
 #include "quorate/batch.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
@@ -103,6 +104,7 @@ class Machine {
       return absl::OkStatus();
     });
     if (opened.ok()) bounds = *opened;
+    if (opened.ok()) log->AdoptQuorumLevel(level, &random_);
     return opened.status();
   }
 
@@ -164,9 +166,11 @@ class Machine {
   std::vector<Batch> recovered;
   LogBounds bounds;
   uint64_t snapshot_sync_bytes = 4096;
+  int level = 0;  // of the quorum, from the next start on
 
  private:
   const uint64_t segment_bytes_;
+  Xoshiro random_{1};
 };
 
 inline std::string SegmentPath(int64_t base) { return JoinPath(kPath, SegmentName(Offset(base))); }

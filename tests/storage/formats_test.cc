@@ -43,6 +43,36 @@ TEST_CASE("segment header, version 1") {
   CHECK(ParseSegmentHeader(bytes, kCluster, kDirectory, Offset(1000), "f")->chain == kChain);
 }
 
+constexpr MaskKey kMaskKey{1, 0x8000000000000000, 0x0123456789abcdef, 0xffffffffffffffff};
+
+TEST_CASE("segment, version 2") {
+  const std::string mask =
+      FromHex("e9 03 00 00 00 00 00 00 fc 12 00 00 00 00 00 80 1a a2 cf b2 16 80 ed 90 0f e2 ff ff ff ff ff ff");
+  std::string bytes = FromHex(
+      "51 52 53 31 02 00 00 00 ef cd ab 89 67 45 23 01 10 32 54 76 98 ba dc fe 44 44 33 33 22 22 11 11"
+      "88 88 77 77 66 66 55 55 e8 03 00 00 00 00 00 00 07 00 00 00 0d f0 fe ca");
+  bytes += mask;
+  bytes.resize(kBlockBytes - 4);
+  bytes += FromHex("ea 61 61 4e");
+  const SegmentHeader header{kCluster, kDirectory, kChain, SegmentMask::Of(kMaskKey, Offset(1000))};
+  CHECK(EncodeSegmentHeader(header) == bytes);
+  CHECK(ParseSegmentHeader(bytes, kCluster, kDirectory, Offset(1000), "f")->mask == header.mask);
+  std::string zeros = bytes + mask + mask + mask.substr(0, 5);
+  CHECK(UnmaskSegment(&zeros, std::nullopt, Offset(1000), 0));
+  CHECK(zeros == bytes + std::string(69, '\0'));
+}
+
+TEST_CASE("checkpoint with the masks' key") {
+  const std::string value = FromHex(
+      "f4 01 00 00 00 00 00 00 e9 03 00 00 00 00 00 00 ff ff ff ff ff ff ff ff 06 00 00 00 00 00 00 00"
+      "ff ff ff ff ff ff ff ff 01 00 00 00 00 00 00 00 00 00 00 00 00 00 00 80 ef cd ab 89 67 45 23 01"
+      "ff ff ff ff ff ff ff ff");
+  const LogCheckpoint checkpoint{{Epoch(6), Offset(500)}, Offset(1001), std::nullopt, std::nullopt, kMaskKey};
+  CHECK(EncodeCheckpoint(checkpoint) == value);
+  CHECK(*ParseCheckpoint(value, "f") == checkpoint);
+  CHECK_FALSE(ParseCheckpoint(value.substr(0, value.size() - 8), "f").ok());
+}
+
 TEST_CASE("frame, version 1") {
   const std::string header_bytes =
       FromHex("51 52 46 31 39 00 00 00 e8 03 00 00 00 00 00 00 e8 03 00 00 00 00 00 00 0d f0 fe ca 7c e6 8e 2c");
@@ -163,7 +193,7 @@ TEST_CASE("meta.properties and bootstrap.checkpoint, version 1") {
 
 // With the number at `at` raised by one and the sum over [0, sum_at) put right.
 std::string OtherVersion(std::string bytes, size_t at, size_t sum_at) {
-  bytes[at] = static_cast<char>(bytes[at] + 1);
+  bytes[at] = static_cast<char>(bytes[at] + 2);
   WriteLittleEndian(Crc32c(absl::string_view(bytes).substr(0, sum_at)), bytes.data() + sum_at);
   return bytes;
 }

@@ -13,6 +13,7 @@
 #include "quorate/log_repair.h"
 #include "quorate/system.h"
 #include "storage/fixtures.h"
+#include "storage/segment_mask.h"
 #include "support/catch.h"
 #include "support/temp_dir.h"
 
@@ -78,6 +79,28 @@ std::string Listing(const std::string& path) {
     absl::StrAppend(&text, name, " ", std::filesystem::file_size(std::filesystem::path(path) / name), "\n");
   }
   return text;
+}
+
+TEST_CASE("a backup of hard links keeps its records while the log reuses its segments (R-12)", "[process]") {
+  const Place place;
+  REQUIRE(FormatDirectory(PosixFileSystem(), "data", TestIdentity()).ok());
+  constexpr int kRound = 30;
+  const auto live = [](int first, int rounds, bool trims) {
+    const std::unique_ptr<LogStore> log = Open("data")->MakeLogStore();
+    REQUIRE(log->Open([](const Batch&) { return absl::OkStatus(); }).ok());
+    log->AdoptQuorumLevel(kMaskedSegmentsLevel, SystemRandom());
+    for (; rounds > 0; --rounds, first += kRound) {
+      REQUIRE(Append(*log, first, kRound).ok());
+      if (trims) log->TrimPrefix({Epoch(1), Offset(first + kRound - 1)}, [](const absl::Status&) {});
+    }
+    REQUIRE(Append(*log, first, 1).ok());
+  };
+  live(0, 2, /*trims=*/false);
+  using std::filesystem::copy_options;
+  std::filesystem::copy("data", "backup", copy_options::recursive | copy_options::create_hard_links);
+  live(2 * kRound + 1, 6, /*trims=*/true);
+  CHECK(CountBatches(*Open("backup")) == 2 * kRound + 1);
+  CHECK(CountBatches(*Open("data")) == 2);
 }
 
 TEST_CASE("a relative path keeps its meaning when the working directory changes", "[process]") {

@@ -6,6 +6,7 @@
 
 #include "storage/crash_cases.h"
 #include "storage/fixtures.h"
+#include "storage/segment_mask.h"
 #include "support/catch.h"
 
 namespace quorate::storage {
@@ -45,6 +46,10 @@ class Changes {
   explicit Changes(Machine* machine) : machine_(machine) {}
 
   bool Start() { return machine_->Start().ok(); }
+  bool Restart() {
+    machine_->Stop();
+    return Start();
+  }
   bool Append(int count, size_t bytes) {
     std::vector<Batch> batches;
     LogPosition end = images_.back().end();
@@ -150,6 +155,50 @@ TEST_CASE("a crash at any call of trims and resets leaves the old log or the new
     }
   }
   CHECK(crashes > 1000);
+}
+
+// Each round fills a segment, and trims the one before.
+bool AppendAndReuse(Changes& changes) {
+  bool goes_on = changes.Start() && changes.Append(2, 2500);
+  for (size_t round = 0; round < 6; ++round) {
+    goes_on = goes_on && changes.Append(1, 2500 - 100 * round) && changes.Append(1, 2500) && changes.Trim(2);
+  }
+  return goes_on && changes.Append(3, 2000) && changes.Truncate(3) && changes.Append(4, 900) && changes.Restart() &&
+         changes.Append(2, 100) && changes.Trim(4) && changes.Reset(LogPosition{Epoch(90), Offset(2)}) &&
+         changes.Append(5, 2500);
+}
+
+TEST_CASE("a crash or an error at any call of a log that reuses its segments loses and invents nothing (R-12)",
+          "[slow]") {
+  const bool is_error = GENERATE(false, true);
+  for (const CrashCase& crash : CrashCases(/*random_seeds=*/is_error ? 1 : 4)) {
+    if (is_error && crash.survival != Survival::kRandom) continue;
+    int reused = 0;
+    for (uint64_t n = 1;; ++n) {
+      Machine machine(crash.seed * 1000 + n);
+      machine.level = kMaskedSegmentsLevel;
+      REQUIRE(machine.Format().ok());
+      Changes changes(&machine);
+      reused = 0;
+      machine.files.SetHook([&reused](const testing::FileCallInfo& info) {
+        if (info.call == testing::FileCall::kRename && absl::EndsWith(info.path, kSpareSegmentSuffix)) ++reused;
+        return absl::OkStatus();
+      });
+      const uint64_t last_call = machine.files.calls() + n;
+      is_error ? machine.files.FailCall(n) : machine.files.CrashAtCall(n, crash.moment);
+      const bool finished = AppendAndReuse(changes);
+      if (machine.files.calls() < last_call) {
+        REQUIRE(finished);
+        break;
+      }
+      machine.files.Crash();
+      machine.Stop();
+      machine.files.Restart(crash.survival);
+      INFO("call " << n << ", survival " << static_cast<int>(crash.survival) << ", seed " << crash.seed);
+      CheckRecovers(machine, changes);
+    }
+    CHECK(reused >= 4);
+  }
 }
 
 TEST_CASE("a crash at any call of the recovery from a trim or reset changes nothing (F-P04)", "[slow]") {

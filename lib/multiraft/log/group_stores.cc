@@ -49,6 +49,7 @@ class GroupLog final : public LogStore {
   [[nodiscard]] std::optional<LogPosition> lost_end() const override { return lost_end_; }
   [[nodiscard]] std::string place() const override { return place_; }
   [[nodiscard]] LogRepair* repair() override { return &repair_; }
+  void AdoptQuorumLevel(int level, Random* random) override { log_.AdoptQuorumLevel(level, random); }
 
   absl::StatusOr<LogBounds> Open(absl::FunctionRef<absl::Status(const Batch&)> visit) override {
     const absl::StatusOr<LogBounds> bounds = BeginOpen();

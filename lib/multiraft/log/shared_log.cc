@@ -254,6 +254,11 @@ void SharedLog::Trim(Offset start, Done done) {
   });
 }
 
+void SharedLog::AdoptQuorumLevel(int level, Random* random) {
+  const MutexLock lock(mutex_);
+  if (dead_.ok()) parts_.store->AdoptQuorumLevel(level, random);
+}
+
 // ---- Ending ----
 
 void SharedLog::Fail(const absl::Status& cause) {

@@ -108,6 +108,8 @@ class SharedLog {
   absl::Status Open();
   // Frees the blocks below `start`, which hold no live entry.
   void Trim(Offset start, Done done);
+  // The level of any one group counts, because an older release can't open that group any more.
+  void AdoptQuorumLevel(int level, Random* random);
   // Waits for the write under way, and fails the remaining callbacks.
   void Close();
   [[nodiscard]] const Sizes& sizes() const { return sizes_; }

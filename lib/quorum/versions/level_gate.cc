@@ -36,7 +36,9 @@ absl::Status LevelGate::ReadLog() {
   // founded on a lost disk, so its old quorum must be able to reach it (M-46).
   peers_.versions().RequireQuorumLevel(noted.latest, context_.tenancy == nullptr && context_.core->voters().size() > 1);
   const int16_t before = std::exchange(level_, std::max(noted.committed, kQuorumLevelMin));
-  if (level_ > before) context_.Log(LogLevel::kInfo, "quorum", absl::StrCat("event=quorum_level level=", level_));
+  if (level_ <= before) return absl::OkStatus();
+  context_.Log(LogLevel::kInfo, "quorum", absl::StrCat("event=quorum_level level=", level_));
+  context_.dependencies.log->AdoptQuorumLevel(level_, context_.dependencies.random);
   return absl::OkStatus();
 }
 

@@ -92,7 +92,8 @@ Rot Flip(SimFileSystem* files, const Region& region, Random* random) {
 
 }  // namespace
 
-std::vector<Frame> FramesOf(const std::string& bytes, int64_t* synced_through) {
+std::vector<Frame> FramesOf(std::string bytes, int64_t* synced_through) {
+  storage::UnmaskSegment(&bytes, std::nullopt, kNoOffset, 0);
   std::vector<Frame> frames;
   uint64_t at = storage::SegmentHeader::kBytes;
   while (at + FrameHeader::kBytes + Batch::kHeaderBytes <= bytes.size()) {

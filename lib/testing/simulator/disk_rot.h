@@ -41,7 +41,7 @@ struct Frame {
 };
 
 // The frames of a segment, found as a stranger would: by their magic number and a batch that parses behind it.
-std::vector<Frame> FramesOf(const std::string& bytes, int64_t* synced_through);
+std::vector<Frame> FramesOf(std::string bytes, int64_t* synced_through);
 
 struct Rot {
   std::string path;

@@ -242,6 +242,7 @@ class LogSpy final : public LogStore {
   [[nodiscard]] std::optional<LogPosition> lost_end() const override { return store_->lost_end(); }
   [[nodiscard]] LogRepair* repair() override { return store_->repair(); }
   [[nodiscard]] std::string place() const override { return store_->place(); }
+  void AdoptQuorumLevel(int level, Random* random) override { store_->AdoptQuorumLevel(level, random); }
 
   void Append(std::vector<Batch> batches, AppendDone done) override {
     const uint64_t truncations = referee_->At(node_).truncations;

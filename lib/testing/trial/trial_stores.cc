@@ -22,6 +22,7 @@ class LogOnTrial final : public LogStore {
     return store_->Open(visit);
   }
   [[nodiscard]] std::optional<LogPosition> lost_end() const override { return store_->lost_end(); }
+  void AdoptQuorumLevel(int level, Random* random) override { store_->AdoptQuorumLevel(level, random); }
   void Append(std::vector<Batch> batches, AppendDone done) override {
     store_->Append(std::move(batches), calls_->Track("LogStore::Append", std::move(done)));
   }

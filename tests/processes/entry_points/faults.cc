@@ -107,6 +107,7 @@ class FaultyFileSystem final : public FileSystem {
   absl::StatusOr<bool> IsDirectory(Path path) override { return real_.IsDirectory(path); }
   absl::Status CreateDirectories(Path path) override { return real_.CreateDirectories(path); }
   absl::StatusOr<PathInfo> Describe(Path path) override { return real_.Describe(path); }
+  bool IsOnlyName(Path path) override { return real_.IsOnlyName(path); }
 
  private:
   static void Release(Path path) {

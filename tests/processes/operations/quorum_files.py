@@ -6,9 +6,20 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import BinaryIO
 
 SEGMENT_HEADER_BYTES = 4096
 FRAME_HEADER_BYTES = 32
+MASK_BYTES = 32
+
+
+def read_unmasked(file: BinaryIO, length: int, position: int) -> bytes:
+    """Reads from a snapshot, or from a segment of either version."""
+    stored, header = os.pread(file.fileno(), length, position), os.pread(file.fileno(), 56 + MASK_BYTES, 0)
+    if not header.startswith(b"QRS1\x02"):
+        return stored
+    mask = (header[56:] * (length // MASK_BYTES + 2))[position % MASK_BYTES:][:len(stored)]
+    return (int.from_bytes(stored, "little") ^ int.from_bytes(mask, "little")).to_bytes(len(stored), "little")
 
 
 @dataclass(frozen=True)
@@ -20,7 +31,7 @@ class Batch:
 
     def is_on_disk(self) -> bool:
         with suppress(FileNotFoundError), self.path.open("rb") as file:
-            return os.pread(file.fileno(), len(self.content), self.position) == self.content
+            return read_unmasked(file, len(self.content), self.position) == self.content
         return False
 
     def flip(self, bit: int) -> "Batch":
@@ -28,7 +39,8 @@ class Batch:
         content = bytearray(self.content)
         content[bit // 8] ^= 1 << bit % 8
         with self.path.open("r+b") as file:
-            os.pwrite(file.fileno(), bytes([content[bit // 8]]), self.position + bit // 8)
+            stored = os.pread(file.fileno(), 1, self.position + bit // 8)
+            os.pwrite(file.fileno(), bytes(byte ^ 1 << bit % 8 for byte in stored), self.position + bit // 8)
         return Batch(self.path, self.position, self.offset, bytes(content))
 
 
@@ -45,10 +57,10 @@ def log_batches(directory: Path) -> Iterator[Batch]:
     for path in sorted(directory.glob("[0-9]*.log")):
         with suppress(FileNotFoundError), path.open("rb") as file:
             position = SEGMENT_HEADER_BYTES
-            while (header := os.pread(file.fileno(), FRAME_HEADER_BYTES, position)).startswith(b"QRF1"):
+            while (header := read_unmasked(file, FRAME_HEADER_BYTES, position)).startswith(b"QRF1"):
                 length, offset = struct.unpack_from("<Iq", header, 4)
                 position += FRAME_HEADER_BYTES
-                yield Batch(path, position, offset, os.pread(file.fileno(), length, position))
+                yield Batch(path, position, offset, read_unmasked(file, length, position))
                 position += length + -length % 8
 
 
