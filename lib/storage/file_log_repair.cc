@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/descriptor_wait.h"
 #include "base/platform.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
@@ -131,6 +132,7 @@ absl::StatusOr<SegmentMap> MapOpenSegment(const LogPlace& place, const Segment& 
 }
 
 absl::StatusOr<ScrubStep> ScrubSome(const LogPlace& place, const RecoveredLog& log, Offset from, size_t max_bytes) {
+  const NoDescriptorWait fails_at_once;  // appends go on, and the scrubber comes back
   const size_t index = SegmentWith(log, from);
   const Segment& segment = *log.segments[index];
   from = std::max(from, segment.base());

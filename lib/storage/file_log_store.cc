@@ -377,6 +377,7 @@ absl::Status FileLogStore::Reset(LogPosition start) {
 }
 
 absl::StatusOr<std::vector<Batch>> FileLogStore::ReadNow(Offset from, size_t max_bytes) const {
+  const NoDescriptorWait fails_at_once;  // appends go on, and the reader comes back
   const Offset start = log_->checkpoint.log_start.end;
   const Offset end = log_->end.position.end;
   if (from < start || from >= end) {

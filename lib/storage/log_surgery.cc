@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/descriptor_wait.h"
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "quorate/status.h"
@@ -71,6 +72,7 @@ absl::Status TruncateLog(const LogPlace& place, const LogBoundary& boundary, Rec
 }
 
 absl::Status CheckTrim(const RecoveredLog& log, LogPosition start) {
+  const NoDescriptorWait fails_at_once;
   const absl::StatusOr<LogBoundary> boundary = FindInLog(log, start.end);
   // Damage must not keep a snapshot from replacing it, and appends must not wait for a descriptor.
   if (ReasonOf(boundary.status()) == Reason::kCorruption || IsOutOfDescriptors(boundary.status()))

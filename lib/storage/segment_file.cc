@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/descriptor_wait.h"
 #include "base/file_errors.h"
 #include "base/hard_links.h"
 #include "storage/layout.h"
@@ -9,8 +10,12 @@
 namespace quorate::storage {
 
 absl::StatusOr<std::unique_ptr<File>> OpenSegments::Open(const std::string& path) {
-  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files_, path, OpenMode::kReadWrite);
-  while (IsOutOfDescriptors(file.status()) && CloseOldest()) file = OpenUnshared(files_, path, OpenMode::kReadWrite);
+  absl::StatusOr<std::unique_ptr<File>> file;
+  do {
+    const NoDescriptorWait fails_at_once;
+    file = OpenUnshared(files_, path, OpenMode::kReadWrite);
+  } while (IsOutOfDescriptors(file.status()) && CloseOldest());
+  if (IsOutOfDescriptors(file.status())) file = OpenUnshared(files_, path, OpenMode::kReadWrite);  // this one may wait
   // A directory that was moved away or unmounted may come back, so no repair may give its records up.
   if (IsMissingFile(file.status()) && files_->Exists(JoinPath(directory_, kCheckpointName)).value_or(false)) {
     return CorruptionError(path, "the file is missing");

@@ -34,7 +34,8 @@ class OpenSegments {
   // `files` outlives this object.
   OpenSegments(FileSystem* files, std::string directory) : files_(files), directory_(std::move(directory)) {}
 
-  // Opens the file. In a shortage of descriptors, it closes the other segments first.
+  // Opens the file. In a shortage of descriptors, it closes the other segments before it waits
+  // (base/descriptor_wait.h).
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path);
   // Makes `file` the most recently used one.
   void Keep(const std::shared_ptr<File>& file);
