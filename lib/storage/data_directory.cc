@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "base/file_errors.h"
 #include "base/hard_links.h"
 #include "base/null_argument.h"
 #include "quorate/cluster_name.h"
@@ -49,6 +50,15 @@ std::string ParentOf(absl::string_view path) {
   return std::string(slash == 0 ? "/" : path.substr(0, slash));
 }
 
+// A parent that may not be read, such as one of mode 0711, can't be opened for a sync. So this syncs the whole file
+// system, but only before the directory's first use, because that can take long.
+absl::Status SyncNameWithoutParent(FileSystem* files, const std::string& path) {
+  const absl::StatusOr<std::vector<std::string>> names = files->List(path);
+  if (!names.ok() || !names->empty()) return names.status();
+  const absl::Status synced = files->SyncAll(path);
+  return absl::IsUnimplemented(synced) ? files->SyncDirectory(path) : synced;
+}
+
 }  // namespace
 
 // Creates the directory and makes its name, and those of all its parents, durable. Parents that exist already are
@@ -67,9 +77,10 @@ absl::Status CreateDirectoryDurably(FileSystem* files, const std::string& path) 
   }
   if (absl::Status status = files->CreateDirectories(path); !status.ok()) return status;
   for (size_t i = parents.size(); i-- > 0;) {
-    const absl::Status status = files->SyncDirectory(parents[i].path);
-    const bool ours = i == 0 || !parents[i].existed;  // the directory's own name, or one that we made
-    if (!status.ok() && ours) return status;
+    absl::Status status = files->SyncDirectory(parents[i].path);
+    const bool holds_new_name = i == 0 || !parents[i - 1].existed;
+    if (holds_new_name && ErrnoOf(status) == EACCES) status = SyncNameWithoutParent(files, path);
+    if (holds_new_name && !status.ok()) return status;
   }
   return absl::OkStatus();
 }

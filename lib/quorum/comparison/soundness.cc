@@ -140,7 +140,10 @@ absl::Status Soundness::Store() {
     status = files_->CreateDirectories(directory_);
     if (status.ok())
       status = storage::ReplaceFile(files_, directory_, kVerdictFile, verdict_.difference + "\n" + verdict_.damage);
-    if (status.ok()) status = files_->SyncDirectory(directory_.substr(0, directory_.rfind('/') + 1));
+    if (status.ok()) {
+      status = files_->SyncDirectory(directory_.substr(0, directory_.rfind('/') + 1));
+      if (ErrnoOf(status) == EACCES) status = absl::OkStatus();  // then an operator has made the folder
+    }
   }
   if (status.ok()) stored_ = verdict_;
   return status;
