@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/threads.h"
-#include "quorate/system.h"
 
 namespace quorate {
 namespace {
@@ -17,14 +16,6 @@ namespace {
 // waits for those threads.
 class Leftovers {
  public:
-  Leftovers() {
-    // The objects passed to DestroyElsewhere use these singletons. Static objects are destroyed in reverse order of
-    // their creation. So create the singletons first: they then still exist while ~Leftovers waits for the threads.
-    (void)PosixFileSystem();
-    (void)SystemClock();
-    (void)SystemRandom();
-    (void)ThreadExecutorFactory();
-  }
   ~Leftovers() {
     std::unique_lock<std::mutex> lock(mutex_);
     // The wait is bounded: application code that never returns must not keep the process from exiting.

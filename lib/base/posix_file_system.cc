@@ -572,8 +572,8 @@ absl::Status PosixFileSystemAdapter::SyncAll(const std::string& directory) {
 }
 
 FileSystem* PosixFileSystem() {
-  static PosixFileSystemAdapter adapter;
-  return &adapter;
+  static auto* const adapter = new PosixFileSystemAdapter;  // never destroyed, since threads may run during the exit
+  return adapter;
 }
 
 }  // namespace quorate

@@ -23,8 +23,8 @@ class MonotonicClock final : public Clock {
 }  // namespace
 
 Clock* SystemClock() {
-  static MonotonicClock clock;
-  return &clock;
+  static auto* const clock = new MonotonicClock;  // never destroyed, since threads may run during the exit
+  return clock;
 }
 
 }  // namespace quorate

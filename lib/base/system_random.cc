@@ -13,8 +13,8 @@ class KernelRandom final : public Random {
 }  // namespace
 
 Random* SystemRandom() {
-  static KernelRandom random;
-  return &random;
+  static auto* const random = new KernelRandom;  // never destroyed, since threads may run during the exit
+  return random;
 }
 
 }  // namespace quorate

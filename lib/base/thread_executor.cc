@@ -133,8 +133,8 @@ class Factory final : public ExecutorFactory {
 }  // namespace
 
 ExecutorFactory* ThreadExecutorFactory() {
-  static Factory factory;
-  return &factory;
+  static auto* const factory = new Factory;  // never destroyed, since threads may run during the exit
+  return factory;
 }
 
 }  // namespace quorate

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "absl/strings/string_view.h"
+#include "security/openssl_start.h"
 
 namespace quorate::net {
 
@@ -51,9 +52,12 @@ inline std::string TakeOpenSslError() {
 }
 
 // Empties this thread's OpenSSL error queue at the start and the end of a scope. The application may use OpenSSL too,
-// and shares the queue with quorate.
+// and shares the queue with quorate. Each use of OpenSSL in this module begins with such a scope.
 struct ClearsOpenSslErrors {
-  ClearsOpenSslErrors() { ERR_clear_error(); }
+  ClearsOpenSslErrors() {
+    security::StartOpenSsl();
+    ERR_clear_error();
+  }
   ClearsOpenSslErrors(const ClearsOpenSslErrors&) = delete;
   ClearsOpenSslErrors& operator=(const ClearsOpenSslErrors&) = delete;
   ~ClearsOpenSslErrors() { ERR_clear_error(); }

@@ -35,6 +35,22 @@ char* ReadAheadBuffer() {
   return buffer.get();
 }
 
+// A thread that calls exit loses its thread_local objects first, and a static object's destructor may then still send.
+std::string& RecordsOfThread() {
+  thread_local std::string* records = nullptr;
+  thread_local bool is_ending = false;
+  struct Owner {
+    ~Owner() {
+      delete std::exchange(records, nullptr);
+      is_ending = true;
+    }
+  };
+  if (records != nullptr) return *records;
+  records = new std::string;
+  if (!is_ending) thread_local const Owner owner;
+  return *records;
+}
+
 std::string DescribeAlert(int alert, bool is_server) {
   const absl::string_view other = is_server ? "the client" : "the server";
   const absl::string_view own = is_server ? "this server's" : "this client's";
@@ -322,7 +338,7 @@ absl::StatusOr<size_t> TlsSession::Decrypt(absl::Span<char> first, absl::Span<ch
 // ---- Writing -------------------------------------------------------------------------------------------------
 
 absl::StatusOr<absl::string_view> TlsSession::Encrypt(absl::Span<const absl::string_view> parts) {
-  thread_local std::string records;
+  std::string& records = RecordsOfThread();
   const MutexLock lock(mutex_);
   if (!failure_.ok()) return failure_;
   ERR_clear_error();

@@ -27,6 +27,7 @@
 #include "quorate/scram.h"
 #include "quorate/security.h"
 #include "quorate/status.h"
+#include "security/openssl_start.h"
 
 namespace quorate::security {
 namespace {
@@ -44,12 +45,14 @@ const unsigned char* UnsignedBytes(absl::string_view text) {
 }
 
 const EVP_MD* DigestOf(SaslMechanism mechanism) {
+  StartOpenSsl();
   if (mechanism == SaslMechanism::kScramSha256) return EVP_sha256();
   return mechanism == SaslMechanism::kScramSha512 ? EVP_sha512() : nullptr;
 }
 
 // ScramHash and ScramHmac return an empty string if OpenSSL fails.
 std::string ScramHash(const EVP_MD* digest, absl::string_view text) {
+  StartOpenSsl();
   std::array<unsigned char, EVP_MAX_MD_SIZE> out = {};
   unsigned int size = 0;
   if (digest == nullptr || EVP_Digest(text.data(), text.size(), out.data(), &size, digest, nullptr) != 1) return "";
@@ -57,6 +60,7 @@ std::string ScramHash(const EVP_MD* digest, absl::string_view text) {
 }
 
 std::string ScramHmac(const EVP_MD* digest, absl::string_view key, absl::string_view text) {
+  StartOpenSsl();
   std::array<unsigned char, EVP_MAX_MD_SIZE> out = {};
   unsigned int size = 0;
   if (digest == nullptr || HMAC(digest, UnsignedBytes(key), static_cast<int>(key.size()), UnsignedBytes(text),
@@ -372,6 +376,7 @@ namespace quorate {
 
 std::string RandomSecret() {
   std::array<unsigned char, 2 * security::kSecretLetters> bytes = {};
+  security::StartOpenSsl();
   if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1) return "";
   return security::LettersFrom({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
 }

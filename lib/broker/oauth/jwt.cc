@@ -16,6 +16,7 @@
 #include "base/utf8.h"
 #include "broker/oauth/json.h"
 #include "quorate/status.h"
+#include "security/openssl_start.h"
 
 namespace quorate::oauth {
 
@@ -55,6 +56,7 @@ absl::Status BadToken(absl::string_view why) {
 
 #ifdef QUORATE_CJOSE
 std::shared_ptr<void> ImportKey(const std::string& json) {
+  security::StartOpenSsl();
   cjose_err error = {};
   cjose_jwk_t* const key = cjose_jwk_import(json.data(), json.size(), &error);
   ERR_clear_error();
