@@ -108,6 +108,8 @@ constexpr ProblemKind kOfNodes[] = {
      "Run quorate transactions find-hanging --max-transaction-timeout 5, and abort the listed transactions"},
     {"certificate_expiring", kWarning, kNothing, kReplaceCertificate},
     {"certificate_expiring/invalid", kError, kNextStop, kReplaceCertificate},
+    {"listens_elsewhere", kWarning, kNothing,
+     "Listen at 0.0.0.0 in an IPv4 network, or at :: in an IPv6 one: set listener.bind.host, or a node's listeners"},
     {"issuer_unreachable", kWarning, kNextStop,
      "Bring the issuer back, or correct the listener's OAuth settings. Restart no other node until then"},
     {"clock_wrong", kWarning, kNothing, "Synchronize the nodes' clocks, and let the nodes reach each other"},

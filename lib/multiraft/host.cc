@@ -469,8 +469,8 @@ void Host::ForEachGroup(absl::AnyInvocable<void(GroupPort&)> visit) {
 void Host::Beat(uint64_t number) {
   room_.Beat();
   const Vitals vitals = checkup_.Beat(upkeep_waits_);
-  // A full host gives its leaders away as a draining one does. It keeps its priority, because all hosts may be full.
-  links_.Beat(static_cast<uint32_t>(ports_.leaders), ports_.draining || budget_.is_full(), vitals);
+  // An unfit host gives its leaders away as a draining one does. It keeps its priority, because all hosts may be unfit.
+  links_.Beat(static_cast<uint32_t>(ports_.leaders), ports_.draining || IsUnfitToLead(), vitals);
   pace_.Beat(clock_->Now(), std::max(links_.lag(), upkeep_waits_.load()));
   if (std::exchange(condition_, vitals.condition) != vitals.condition) OnCondition(vitals.condition);
   beat_.PostAt(clock_->Now() + links_.beat_period(), [this, number] { Beat(number + 1); });
@@ -480,7 +480,7 @@ void Host::Beat(uint64_t number) {
   work_.Post([this, balances] {
     upkeep_waits_ = 0;
     YieldIfDraining();
-    if (ports_.yields || budget_.is_full()) balancer_.HandOverAll();
+    if (ports_.yields || IsUnfitToLead()) balancer_.HandOverAll();
     balancer_.Bypass(checkup_.CongestedPeers());
     if (balances) balancer_.Round(checkup_.oldest_work());
     OfferLevel();

@@ -63,6 +63,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
                                                         quorum::Assurances assurances = {});
   void MoveGroup(GroupMoves::Move move);
   void SetDraining(bool draining);
+  void SetCertificateExpired(bool expired) { has_expired_ = expired; }
   [[nodiscard]] HostDescription Describe();
   [[nodiscard]] GroupCatalog& catalog() { return catalog_; }
   [[nodiscard]] HostLinks& links() { return links_; }
@@ -95,6 +96,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   void Join(const Envelope& envelope, Definition::Origin origin);
   void Beat(uint64_t number);
   void YieldIfDraining();
+  [[nodiscard]] bool IsUnfitToLead() const { return budget_.is_full() || has_expired_; }
   void OnCondition(Condition condition);
   void OfferLevel();
   void OnDiskFailed(const absl::Status& cause);
@@ -137,6 +139,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
       {&ports_, &refill_, clock_, &work_, incarnation_, [this] { return survey_.NewHealth(Describe()).problems; }}};
   HostSurvey survey_{{&options_, &ports_, &catalog_, &problems_, &parts_.owner, &refill_, &roll_.roll()}};
 
+  std::atomic<bool> has_expired_{false};  // its certificate
   std::atomic<bool> is_round_due_{false};
   std::atomic<int64_t> upkeep_waits_{0};    // for so many heartbeats; 0: none is posted
   int16_t offered_level_ = 0;               // `work_` has it

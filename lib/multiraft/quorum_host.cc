@@ -103,7 +103,8 @@ class ThreadedHost final : public QuorumHost {
                              const std::string& dialled) {
     parts.host = this;
     absl::Status status = Keep(std::make_unique<service::PortWatch<QuorumHost>>(*listener_, this));
-    if (parts.tls.has_value()) status = Keep(service::WatchCertificate(parts, dialled));
+    const auto set_expired = [this](bool expired) { host_->SetCertificateExpired(expired); };
+    if (parts.tls.has_value()) status = Keep(service::WatchCertificate(parts, dialled, set_expired));
     if (!status.ok() || http == nullptr) return status;
     return quorum::Guarded(
         "the option http failed", [&] { return Keep(http(parts)); }, Reason::kInvalidArgument);
@@ -257,6 +258,7 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   service::ShareKeys(&port);
   const Endpoint own = std::ranges::find(parts.members, ReplicaKey{options.id}, &Voter::key)->endpoints.front();
   service::CompleteBind(own, &port.bind);
+  const std::optional<HealthProblem> misplaced = service::FindListenProblem(port.bind, options.id, parts.members);
   const std::string dialled = parts.members.size() > 1 ? own.host : "";
   const MemberService::Factory http = std::move(options.http);
   const MemberService::Parts for_services{
@@ -280,6 +282,7 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   absl::StatusOr<std::shared_ptr<Host>> host = Host::Open(std::move(parts));
   if (!host.ok()) return host.status();
   auto threaded = std::make_unique<ThreadedHost>(*std::move(host), listener, std::move(logs));
+  if (misplaced.has_value()) threaded->RaiseHealthProblem(*misplaced);
   if (absl::Status started = listener->Start(); !started.ok()) return started;
   if (absl::Status started = threaded->StartServices(for_services, http, dialled); !started.ok()) return started;
   return std::unique_ptr<QuorumHost>(std::move(threaded));

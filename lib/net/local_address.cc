@@ -4,14 +4,17 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <future>
 #include <memory>
 #include <thread>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/platform.h"
 #include "base/threads.h"
 #include "base/voter_check.h"
+#include "net/resolver.h"
 
 namespace quorate::net {
 namespace {
@@ -27,21 +30,28 @@ std::string LookUpCanonicalName(const std::string& host) {
   return error == 0 ? name : "";
 }
 
-// The route to an own address starts at that address. Listing the interfaces would need a netlink socket, which a
-// sandbox may forbid.
-bool LookUpIsLocal(const std::string& host) {
+std::vector<std::string> LookUpAddresses(const std::string& host) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  if (::getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return false;
-  bool is_local = false;
-  for (const addrinfo* each = found; each != nullptr && !is_local; each = each->ai_next) {
+  if (::getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return {};
+  std::vector<std::string> addresses;
+  for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
     char text[NI_MAXHOST] = {};
-    if (::getnameinfo(each->ai_addr, each->ai_addrlen, text, sizeof(text), nullptr, 0, NI_NUMERICHOST) != 0) continue;
-    is_local = IsOwnMachine(text) || LocalAddressToward({"", text, 1}, each->ai_family) == text;
+    if (::getnameinfo(each->ai_addr, each->ai_addrlen, text, sizeof(text), nullptr, 0, NI_NUMERICHOST) == 0)
+      addresses.emplace_back(text);
   }
   ::freeaddrinfo(found);
-  return is_local;
+  return addresses;
+}
+
+// The route to an own address starts at that address. Listing the interfaces would need a netlink socket, which a
+// sandbox may forbid.
+bool LookUpIsLocal(const std::string& host) {
+  return std::ranges::any_of(LookUpAddresses(host), [](const std::string& address) {
+    const int family = absl::StrContains(address, ':') ? AF_INET6 : AF_INET;
+    return IsOwnMachine(address) || LocalAddressToward({"", address, 1}, family) == address;
+  });
 }
 
 // The system's resolver can't be interrupted, so its thread is left behind, as in net/resolver.h.
@@ -60,6 +70,10 @@ Result LookUpWithin(absl::Duration timeout, Result (*look_up)(const std::string&
 
 std::string CanonicalName(const std::string& host, absl::Duration timeout) {
   return LookUpWithin(timeout, LookUpCanonicalName, host);
+}
+
+std::vector<std::string> AddressesWithin(const std::string& host, absl::Duration timeout) {
+  return Names::IsAddress(host) ? std::vector{host} : LookUpWithin(timeout, LookUpAddresses, host);
 }
 
 bool IsLocalHost(const std::string& host, absl::Duration timeout) {

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/platform.h"
 #include "net/descriptor_budget.h"
+#include "net/resolver.h"
 #include "quorate/status.h"
 
 namespace quorate::net {
@@ -25,7 +26,9 @@ constexpr int kKeepAliveProbeSeconds = 10;
 constexpr int kKeepAliveProbes = 3;
 
 absl::Status SocketError(absl::string_view what, const Endpoint& bind, int error) {
-  const Reason reason = error == EADDRINUSE ? Reason::kInUse : Reason::kInvalidArgument;
+  Reason reason = error == EADDRINUSE ? Reason::kInUse : Reason::kInvalidArgument;
+  // A name server may still give the address that this node had before it moved.
+  if (error == EADDRNOTAVAIL && !Names::IsAddress(bind.host)) reason = Reason::kUnreachable;
   return MakeError(
       reason, Outcome::kNotApplied,
       absl::StrCat("can't ", what, " ", bind.Address(), ": ", std::strerror(error),
@@ -55,7 +58,8 @@ absl::StatusOr<Resolved> ResolveForBind(const Endpoint& bind) {
   addrinfo* list = nullptr;
   const int error = ::getaddrinfo(bind.host.c_str(), std::to_string(bind.port).c_str(), &hints, &list);
   if (error != 0) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+    // Even an unknown name may exist in a moment: Kubernetes publishes a pod's name after it has started the pod.
+    return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
                      absl::StrCat("can't resolve ", bind.host, " to listen on it: ", ::gai_strerror(error)));
   }
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(list, ::freeaddrinfo);

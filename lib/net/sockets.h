@@ -18,7 +18,8 @@
 namespace quorate::net {
 
 // Returns a non-blocking socket that is bound to the port. The socket refuses connections until Listen is called. Fails
-// with kInUse if the port is taken. Bind never sets SO_REUSEPORT, which would let two processes share a port unnoticed.
+// with kInUse if the port is taken, and with kUnreachable if the name doesn't lead to this machine now. Bind never sets
+// SO_REUSEPORT, which would let two processes share a port unnoticed.
 absl::StatusOr<int> Bind(const Endpoint& bind);
 // Starts listening. Sets SO_REUSEADDR, so that a restarted node gets its port back at once. `bind` is used only in the
 // error message.

@@ -1,12 +1,14 @@
 #include "node/advertised_names.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/voter_check.h"
+#include "net/listen_check.h"
 #include "net/local_address.h"
 #include "net/member_check.h"
 #include "net/resolver.h"
@@ -118,6 +120,22 @@ void node::WarnOfCanonicalName(const NodeOptions& options, const NodePorts& port
                                    " canonical=", canonical,
                                    " remedy=\"Kafka would advertise the canonical name: put the one that clients "
                                    "resolve into advertised.listeners\""));
+  }
+}
+
+void node::ReportListenProblems(const NodeOptions& options, const QuorumOptions& quorum, const NodePorts& ports,
+                                ProblemList* problems) {
+  std::vector<std::string> peers;
+  for (const Endpoint& server : quorum.bootstrap_servers) peers.push_back(server.host);
+  for (const Voter& voter : quorum.initial_voters) {
+    if (voter.key.id != options.id && !voter.endpoints.empty()) peers.push_back(voter.endpoints.front().host);
+  }
+  for (size_t i = 0; i < ports.listeners.size(); ++i) {
+    const auto& [bound, listener] = ports.listeners[i];
+    // A node's "::" includes IPv4, unless another listener has that part (config/dual_stack.h).
+    if (!listener->SupportsKafka() || (IsAnyAddress(bound.host) && absl::StrContains(bound.host, ':'))) continue;
+    if (const std::optional<HealthProblem> problem = net::CheckListenAddress({bound, ports.advertised[i].host, peers}))
+      problems->Raise(*problem, bound.listener);
   }
 }
 

@@ -10,9 +10,11 @@
 
 #include <vector>
 
+#include "base/problem_list.h"
 #include "node/node_ports.h"
 #include "quorate/log_sink.h"
 #include "quorate/node_options.h"
+#include "quorate/quorum_node.h"
 
 namespace quorate::node {
 
@@ -23,6 +25,10 @@ std::vector<Endpoint> EndpointChoices(const NodeOptions& options, const NodePort
 // Kafka advertises the canonical name. quorate keeps the host name, because certificates may have only that one.
 // Blocks for at most half a second.
 void WarnOfCanonicalName(const NodeOptions& options, const NodePorts& ports, LogSink& sink);
+
+// Raises a problem for each port that listens where the others won't dial it. Blocks for at most a second for each.
+void ReportListenProblems(const NodeOptions& options, const QuorumOptions& quorum, const NodePorts& ports,
+                          ProblemList* problems);
 
 }  // namespace quorate::node
 

@@ -26,6 +26,7 @@
 #include "config/options_check.h"
 #include "node/advertised_names.h"
 #include "node/broker_settings.h"
+#include "node/expired_certificates.h"
 #include "node/forwarding_channel.h"
 #include "node/member_adapters.h"
 #include "node/networks.h"
@@ -172,6 +173,7 @@ absl::Status NodeImpl::StartParts() {
   auto transport = MakeQuorumTransport(options_, dependencies_, ports_, network->get(), access_.peer_authorizer());
   if (!transport.ok()) return transport.status();
   MakeEngine(*std::move(transport));
+  ReportListenProblems(options_, quorum_options_, ports_, &engine_->problems());
   InstanceParts instance{&ports_, requests_.get(), std::bind_front(&NodeImpl::HaltBecause, this), {.access = &access_}};
   instance.port.run_callback = [this](absl::FunctionRef<void()> run) { hub_.CallHost("a call by key", run); };
   if (absl::Status opened = OpenInstancePort(options_, dependencies_, std::move(instance)); !opened.ok()) return opened;
@@ -302,6 +304,9 @@ NodeHealth::Sources NodeImpl::SourcesForHealth() {
 
 Monitor::Sources NodeImpl::SourcesForMonitor() {
   Monitor::Sources sources{.node = this, .flush_audit = [this] { access_.FlushAudit(); }, .health = &health_};
+  sources.on_certificate = [this](const std::string& listener, bool expired) {
+    UseEngine([&](quorum::Engine& engine) { YieldIfExpired(options_, dependencies_, engine, listener, expired); });
+  };
   sources.disks = [this] {
     std::vector<http::DiskFacts> disks;
     UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->DescribeDisks(); });

@@ -228,9 +228,8 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                        absl::StrCat("no restore is safe, because ", kCause));
     }
-    if (config.founding == Founding::kAll) {
-      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("founding is kAll, but ", kCause));
-    }
+    if (config.founding != Founding::kMajority)
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("founding is set, but ", kCause));
     context_.Log(LogLevel::kWarning, "quorum",
                  absl::StrCat("event=history_unprotected cause=\"", kCause,
                               "\" effect=\"members with empty disks can fork or erase this quorum\""));
@@ -319,20 +318,20 @@ absl::Status Engine::SetPriority(int priority) {
   if (absl::Status valid = ValidatePriority(priority); !valid.ok()) return valid;
   context_.strand.Run([this, priority] {
     priority_ = static_cast<uint8_t>(priority);
-    if (context_.runs()) context_.core->SetPriority(Now(), PriorityInForce());
+    RenewPriority();
   });
   return absl::OkStatus();
 }
 
 void Engine::SetFlaw(StateFlaw flaw) {
   if (context_.flaw.exchange(flaw) == flaw) return;
-  context_.RunUnlessStopped([this] { context_.core->SetPriority(Now(), PriorityInForce()); });
+  context_.RunUnlessStopped([this] { RenewPriority(); });
 }
 
 void Engine::SetDrained(bool drained) {
   context_.strand.Run([this, drained] {
     drained_ = drained;
-    if (context_.runs()) context_.core->SetPriority(Now(), PriorityInForce());
+    RenewPriority();
   });
 }
 

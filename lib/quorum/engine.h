@@ -40,6 +40,7 @@
 #include "quorum/disk/log_driver.h"
 #include "quorum/engine_context.h"
 #include "quorum/health/health.h"
+#include "quorum/health/lead_bars.h"
 #include "quorum/membership/member_survey.h"
 #include "quorum/peer_links.h"
 #include "quorum/recover.h"
@@ -81,6 +82,7 @@ class Engine final {
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
   absl::Status SetPriority(int priority);
   void SetFlaw(StateFlaw flaw);
+  void SetLeadBar(LeadBar bar, bool holds) { bars_.Set(bar, holds); }
   ReadWatch& read_watch() { return read_watch_; }
   void SurveyMembers() {
     context_.strand.Run([this] { survey_.Enable(); });
@@ -196,7 +198,10 @@ class Engine final {
   absl::Status StartCore(raft::RecoveredState recovered);
   raft::CoreConfig MakeCoreConfig() const;
   [[nodiscard]] uint8_t PriorityInForce() const {
-    return drained_ || context_.is_unsound() ? kPriorityNever : priority_;
+    return drained_ || bars_.any_holds() || context_.is_unsound() ? kPriorityNever : priority_;
+  }
+  void RenewPriority() {
+    if (context_.runs()) context_.core->SetPriority(Now(), PriorityInForce());
   }
   void AdvanceShutdown();
   void FinishShutdown(const absl::Status& result);
@@ -236,6 +241,7 @@ class Engine final {
 
   uint8_t priority_ = context_.options.priority;
   bool drained_ = false;
+  LeadBars bars_{context_, [this] { RenewPriority(); }};
   bool has_heard_of_history_ = false;
   bool observers_keep_data_ = false;
   Leadership leadership_;  // as last told to the sink

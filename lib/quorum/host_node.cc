@@ -92,7 +92,8 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       readers_(
           dependencies, tenancy == nullptr ? nullptr : &tenancy->resources().readers(), &abandoned_,
           [this](absl::string_view what, absl::FunctionRef<void()> call) { CallHost(what, call); },
-          [this]() -> ProblemList& { return engine_->problems(); }),
+          [this]() -> ProblemList& { return engine_->problems(); },
+          [this](LeadBar bar, bool holds) { SetLeadBar(bar, holds); }),
       digests_({state_machine_, options.digest, &host_, &abandoned_, &readers_}),
       backups_(options, dependencies),
       restore_(options.cluster_id, dependencies.snapshots.get(), dependencies.disk_state_machine != nullptr),

@@ -89,6 +89,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
     CollectProblems(engine_->Describe().problems, &metrics);
     return metrics.Take();
   }
+  void SetLeadBar(LeadBar bar, bool holds) { engine_->SetLeadBar(bar, holds); }
   RollResult CallRoll() const { return engine_->CallRoll(); }
   void RaiseHealthProblem(const HealthProblem& problem) override { engine_->problems().Raise(problem); }
   void ClearHealthProblem(absl::string_view kind) override { engine_->problems().Clear(kind); }

@@ -261,6 +261,7 @@ class Handle final : public Recognizable<Handle, QuorumNode> {
   }
   [[nodiscard]] Leadership leadership() const { return node_->leadership(); }
   void HeedLeadership(LeadershipListener listener) const { node_->HeedLeadership(std::move(listener)); }
+  void SetLeadBar(LeadBar bar, bool holds) const { node_->SetLeadBar(bar, holds); }
   void Unwatch(uint64_t id) override { node_->Unwatch(id); }
   [[nodiscard]] QuorumDescription Describe() const override { return node_->Describe(); }
   [[nodiscard]] Metrics CollectMetrics() const override { return node_->CollectMetrics(); }
@@ -314,6 +315,10 @@ std::optional<LeaderHint> LeaderKnownTo(const QuorumNode& node) {
 
 void HeedLeadership(QuorumNode& node, LeadershipListener listener) {
   if (const Handle* const own = Handle::Recognize(&node)) own->HeedLeadership(std::move(listener));
+}
+
+void SetLeadBar(QuorumNode& node, LeadBar bar, bool holds) {
+  if (const Handle* const own = Handle::Recognize(&node)) own->SetLeadBar(bar, holds);
 }
 
 RollResult CallRoll(const QuorumNode& node) {

@@ -22,7 +22,10 @@ std::string Health::NoLeaderText() const {
   const auto reachable = std::count_if(voters.begin(), voters.end(), [this](const Voter& voter) {
     return voter.key.id == context_.options.self.id || peers_.IsConnected(voter.key.id);
   });
-  const std::string missing = context_.core->missing_records();
+  std::string missing = context_.core->missing_records();
+  for (const HealthProblem& problem : context_.problems.List()) {
+    if (problem.kind == "listens_elsewhere") absl::StrAppend(&missing, missing.empty() ? "" : "; ", problem.message);
+  }
   const bool leads = context_.core->role() == ReplicaRole::kLeader;
   return absl::StrCat(leads ? "the leader isn't ready" : "no leader is known", ": node ",
                       context_.options.self.id.value(), " (", ToString(context_.core->role()), ", epoch ",

@@ -59,9 +59,9 @@ absl::Status ReaderPool::Admit(const EntryPtr& entry) {
                      absl::StrCat(queue_.size(), " deferred answers wait for this node's reader threads"));
   }
   // Beyond its share, the tenant's job is left to a reader that finishes another one.
-  if (tenant.running_ + tenant.waiting_ < kReadersOfTenantMax) {
-    if (absl::Status woken = WakeReader(); !woken.ok()) return woken;
-  }
+  absl::Status woken = tenant.running_ + tenant.waiting_ < kReadersOfTenantMax ? WakeReader() : absl::OkStatus();
+  tenant.on_supply_(readers_.size() > hanging_.size());
+  if (!woken.ok()) return woken;
   ++tenant.waiting_;
   const auto is_query = [](const EntryPtr& other) { return !other->job.is_digest; };
   queue_.insert(entry->job.is_digest ? std::ranges::find_if(queue_, is_query) : queue_.end(), entry);

@@ -53,14 +53,17 @@ class ReaderPool {
   class Tenant {
    public:
     // `on_trouble` runs on a thread of the pool, after each change of what TroubleOf returns for this tenant's jobs.
+    // `on_supply` hears at each new job whether the pool has a thread that doesn't hang. It runs under the pool's lock.
     explicit Tenant(
-        ApplicationCaller call, std::function<void()> on_trouble = [] {})
-        : call_(std::move(call)), on_trouble_(std::move(on_trouble)) {}
+        ApplicationCaller call, std::function<void()> on_trouble = [] {},
+        std::function<void(bool)> on_supply = [](bool) {})
+        : call_(std::move(call)), on_trouble_(std::move(on_trouble)), on_supply_(std::move(on_supply)) {}
 
    private:
     friend class ReaderPool;
     const ApplicationCaller call_;
     const std::function<void()> on_trouble_;
+    const std::function<void(bool)> on_supply_;
     // The pool's mutex guards the rest.
     bool is_closed_ = false;
     size_t waiting_ = 0;

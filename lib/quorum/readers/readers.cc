@@ -7,12 +7,14 @@
 namespace quorate::quorum {
 
 Readers::Readers(const QuorumDependencies& dependencies, ReaderPool* shared, const std::atomic<bool>* abandoned,
-                 ApplicationCaller call, std::function<ProblemList&()> problems)
+                 ApplicationCaller call, std::function<ProblemList&()> problems,
+                 std::function<void(LeadBar, bool)> set_bar)
     : clock_(dependencies.clock),
       database_(dependencies.disk_state_machine),
       abandoned_(abandoned),
       call_(std::move(call)),
       problems_(std::move(problems)),
+      set_bar_(std::move(set_bar)),
       own_(shared == nullptr ? std::make_unique<ReaderPool>(dependencies.executors, kReadersOfTenantMax) : nullptr),
       pool_(shared == nullptr ? *own_ : *shared) {}
 
@@ -52,6 +54,8 @@ void Readers::ReportTrouble() {
   } else {
     problems_().Clear("overloaded", "readers");
   }
+  if (std::exchange(all_hang_, trouble.hold_all_readers) != trouble.hold_all_readers)
+    set_bar_(LeadBar::kReadersHang, all_hang_);
   if (trouble.hanging_jobs == 0) return problems_().Clear("readers_hang");
   problems_().Raise(MakeProblem(trouble.hold_all_readers ? "readers_hang/all" : "readers_hang",
                                 absl::StrCat("deferred answers that still run ", absl::FormatDuration(kReaderPatience),
@@ -61,6 +65,10 @@ void Readers::ReportTrouble() {
   if (!trouble.hold_all_readers) return;
   RevokeViews(MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                         "all views were revoked, because queries without a caller held all reader threads; try again"));
+}
+
+void Readers::NoteSupply(bool has_reader) {
+  if (lacked_reader_.exchange(!has_reader) || !has_reader) set_bar_(LeadBar::kNoReader, !has_reader);
 }
 
 void Readers::Close() {

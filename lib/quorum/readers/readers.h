@@ -16,6 +16,7 @@
 #include "base/problem_list.h"
 #include "quorate/disk_state_machine.h"
 #include "quorate/quorum_node.h"
+#include "quorum/health/lead_bars.h"
 #include "quorum/readers/reader_pool.h"
 
 namespace quorate::quorum {
@@ -24,7 +25,7 @@ class Readers {
  public:
   // `shared` is the pool of the node's host, or null. It must live for as long as this object is called.
   Readers(const QuorumDependencies& dependencies, ReaderPool* shared, const std::atomic<bool>* abandoned,
-          ApplicationCaller call, std::function<ProblemList&()> problems);
+          ApplicationCaller call, std::function<ProblemList&()> problems, std::function<void(LeadBar, bool)> set_bar);
 
   // QuorumNode::RunBesideApply.
   void RunQuery(DeferredAnswer work, absl::Duration timeout, DeferredDone done);
@@ -41,15 +42,19 @@ class Readers {
  private:
   void Revoke(const absl::Status& cause);
   void ReportTrouble();
+  void NoteSupply(bool has_reader);
 
   Clock* const clock_;
   DiskStateMachine* const database_;  // may be null
   const std::atomic<bool>* const abandoned_;
   const ApplicationCaller call_;
   const std::function<ProblemList&()> problems_;
+  const std::function<void(LeadBar, bool)> set_bar_;
   std::atomic<bool> is_closed_{false};
-  Mutex reporting_;  // so that the newest count is the one that stays
-  ReaderPool::Tenant tenant_{call_, [this] { ReportTrouble(); }};
+  std::atomic<bool> lacked_reader_{false};  // at the last query
+  Mutex reporting_;                         // so that the newest count is the one that stays
+  bool all_hang_ QUORATE_GUARDED_BY(reporting_) = false;
+  ReaderPool::Tenant tenant_{call_, [this] { ReportTrouble(); }, [this](bool has_reader) { NoteSupply(has_reader); }};
   const std::unique_ptr<ReaderPool> own_;
   ReaderPool& pool_;
 };

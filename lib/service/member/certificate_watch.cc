@@ -1,5 +1,6 @@
 #include "service/member/certificate_watch.h"
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <system_error>
@@ -13,6 +14,7 @@
 #include "net/tls_context.h"
 #include "quorate/quorum_host.h"
 #include "quorate/system.h"
+#include "quorum/health/lead_bars.h"
 
 namespace quorate::service {
 namespace {
@@ -39,10 +41,12 @@ std::string DialledHost(const QuorumNode& node, const QuorumOptions& options) {
 template <typename Owner>
 class CertificateWatch final : public MemberService {
  public:
-  CertificateWatch(const Parts& parts, Owner* owner, std::function<std::string()> dialled_host)
+  CertificateWatch(const Parts& parts, Owner* owner, std::function<std::string()> dialled_host,
+                   std::function<void(bool)> set_expired)
       : owner_(*owner),
         tls_(net::TlsContext::Of(parts.tls)),
         dialled_host_(std::move(dialled_host)),
+        set_expired_(std::move(set_expired)),
         authorize_(parts.authorize),
         thread_(parts.executors->MakeSerial("quorate-certs")) {
     Check(thread_.get());
@@ -85,7 +89,12 @@ class CertificateWatch final : public MemberService {
 
   void CheckExpiry() {
     const absl::Time now = SystemClock()->WallNow();
-    for (const net::TlsContext::Expiry& expiry : tls_->Expiries()) {
+    const std::vector<net::TlsContext::Expiry> expiries = tls_->Expiries();
+    // An authority in the trust store may be one that no client needs any more, and the other members have it too.
+    const bool has_expired = std::ranges::any_of(
+        expiries, [now](const net::TlsContext::Expiry& each) { return !each.is_trust_store && each.not_after <= now; });
+    if (std::exchange(had_expired_, has_expired) != has_expired) set_expired_(has_expired);
+    for (const net::TlsContext::Expiry& expiry : expiries) {
       if (!net::ExpiresSoon(expiry.not_before, expiry.not_after, now)) continue;
       return owner_.RaiseHealthProblem(MakeProblem(
           expiry.not_after <= now ? "certificate_expiring/invalid" : kCertificateExpiring,
@@ -98,7 +107,9 @@ class CertificateWatch final : public MemberService {
   Owner& owner_;
   const std::shared_ptr<net::TlsContext> tls_;
   const std::function<std::string()> dialled_host_;
+  const std::function<void(bool)> set_expired_;
   const MemberAuthorizer authorize_;
+  bool had_expired_ = false;
   bool was_accepted_ = false;
   const std::unique_ptr<Executor> thread_;  // last, so that a running check ends before the other fields do
 };
@@ -109,16 +120,21 @@ absl::StatusOr<std::unique_ptr<MemberService>> WatchCertificate(const MemberServ
                                                                 const QuorumOptions& quorum) {
   try {
     return std::make_unique<CertificateWatch<QuorumNode>>(
-        parts, parts.node, [node = parts.node, quorum] { return DialledHost(*node, quorum); });
+        parts, parts.node, [node = parts.node, quorum] { return DialledHost(*node, quorum); },
+        [node = parts.node](bool expired) {
+          quorum::SetLeadBar(*node, quorum::LeadBar::kCertificateExpired, expired);
+        });
   } catch (const std::system_error& error) {
     return NoThreadError(error);
   }
 }
 
 absl::StatusOr<std::unique_ptr<MemberService>> WatchCertificate(const MemberService::Parts& parts,
-                                                                const std::string& dialled) {
+                                                                const std::string& dialled,
+                                                                std::function<void(bool)> set_expired) {
   try {
-    return std::make_unique<CertificateWatch<QuorumHost>>(parts, parts.host, [dialled] { return dialled; });
+    return std::make_unique<CertificateWatch<QuorumHost>>(
+        parts, parts.host, [dialled] { return dialled; }, std::move(set_expired));
   } catch (const std::system_error& error) {
     return NoThreadError(error);
   }

@@ -144,6 +144,7 @@ class QuorumMemberImpl final : public QuorumMember {
     if (status.ok() && parts.tls.has_value()) status = Keep(service::WatchCertificate(parts, options.quorum));
     if (status.ok() && listener_ != nullptr)
       status = Keep(std::make_unique<service::PortWatch<QuorumNode>>(*listener_, node_.get()));
+    if (status.ok() && options.make_transport == nullptr) ReportListenProblem(options);
     RpcServer* port = listener_.get();
     if (options.authorize != nullptr || !options.rpc_operations.empty()) port = &methods_.emplace(options, port);
     if (status.ok() && options.attach_rpc != nullptr) status = options.attach_rpc(node_.get(), port);
@@ -153,6 +154,12 @@ class QuorumMemberImpl final : public QuorumMember {
     if (status.ok() && listener_ != nullptr) status = listener_->Start();
     if (status.ok() && leader_work_ != nullptr) leader_work_->Begin();
     return status;
+  }
+
+  void ReportListenProblem(const QuorumMemberOptions& options) {
+    const std::optional<HealthProblem> problem =
+        service::FindListenProblem(options.listener.bind, options.quorum.self.id, options.quorum.initial_voters);
+    if (problem.has_value()) node_->RaiseHealthProblem(*problem);
   }
 
   absl::Status PrepareLeaderWork(const QuorumMemberOptions& options, const MemberService::Parts& parts) {

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "base/endpoint_text.h"
 #include "base/voter_check.h"
+#include "net/listen_check.h"
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -68,7 +69,7 @@ void UseMembers(const std::vector<Voter>& voters, QuorumMemberOptions* options) 
   QuorumOptions& quorum = options->quorum;
   // A voter without a directory id is a static seat, which its member takes again from a new disk (raft/joining.h).
   quorum.initial_voters = voters;
-  quorum.founding = Founding::kAll;
+  if (quorum.founding != Founding::kNever) quorum.founding = Founding::kAll;
   // The log's voter set overrides initial_voters. Bootstrap servers still find the members whose addresses have
   // changed.
   for (const Voter& voter : voters) {
@@ -134,6 +135,16 @@ void service::CompleteBind(const Endpoint& own, Endpoint* bind) {
   if (bind->listener.empty()) bind->listener = own.listener;
   if (bind->host.empty()) bind->host = own.host;
   if (bind->port == 0) bind->port = own.port;
+}
+
+std::optional<HealthProblem> service::FindListenProblem(const Endpoint& bind, NodeId id,
+                                                        const std::vector<Voter>& voters) {
+  net::ListeningPort port{bind};
+  for (const Voter& voter : voters) {
+    if (voter.endpoints.empty()) continue;
+    (voter.key.id == id ? port.dialled : port.peers.emplace_back()) = voter.endpoints.front().host;
+  }
+  return port.dialled.empty() ? std::nullopt : net::CheckListenAddress(port);
 }
 
 absl::Status service::FormatOrCheckDirectory(FileSystem* files, const std::string& path,

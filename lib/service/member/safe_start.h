@@ -4,7 +4,9 @@
 #ifndef QUORATE_SERVICE_MEMBER_SAFE_START_H_
 #define QUORATE_SERVICE_MEMBER_SAFE_START_H_
 
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "quorate/quorum_member.h"
@@ -20,6 +22,10 @@ void CompleteBind(const Endpoint& own, Endpoint* bind);
 // Formats an empty directory as `wanted`. Refuses one of another cluster or member.
 absl::Status FormatOrCheckDirectory(FileSystem* files, const std::string& path, const DirectoryIdentity& wanted,
                                     const std::string& cluster_name);
+
+// Returns the problem if the other `voters` can't reach voter `id` at `bind` (net/listen_check.h). It may block
+// briefly.
+std::optional<HealthProblem> FindListenProblem(const Endpoint& bind, NodeId id, const std::vector<Voter>& voters);
 
 }  // namespace quorate::service
 

@@ -90,6 +90,7 @@ void AddSurveyedFacts(const http::ClusterFacts& survey, const QuorumDescription&
 }  // namespace
 
 absl::Status Monitor::Start(bool has_sockets) {
+  const bool has_tls = !sources_.health->certificates().empty();
   {
     const MutexLock lock(mutex_);
     has_sockets_ = has_sockets;
@@ -98,7 +99,8 @@ absl::Status Monitor::Start(bool has_sockets) {
                                        : cluster.ToString();
     if (dependencies_.member != nullptr) cluster_ = dependencies_.member->cluster_name;
     const bool is_member = dependencies_.member != nullptr;
-    if (has_sockets && (!options_.is_broker || is_member || dependencies_.log_sink->Enabled(LogLevel::kWarning)))
+    if (has_sockets &&
+        (!options_.is_broker || is_member || has_tls || dependencies_.log_sink->Enabled(LogLevel::kWarning)))
       watcher_ = dependencies_.executors->MakeSerial("quorate-monitor");
   }
   WatchAfter(kWatchInterval);
@@ -456,6 +458,9 @@ void Monitor::Watch() {
     LogProblems(http::FindProblems(facts), status.active_controller);
   sources_.health->AskForClocks();
   sources_.flush_audit();
+  for (const http::CertificateFacts& certificate : facts.certificates) {
+    if (!certificate.is_trust_store) sources_.on_certificate(certificate.listener, certificate.not_after <= facts.now);
+  }
   WatchAfter(std::clamp(scan * kIdleFactor, kWatchInterval, kProblemLogInterval));
 }
 

@@ -46,6 +46,8 @@ class Monitor {
   struct Sources {
     const Node* node = nullptr;
     std::function<void()> flush_audit = {};  // runs with each periodic check
+    // Likewise. It hears for each TLS listener whether its certificate has expired.
+    std::function<void(const std::string& listener, bool expired)> on_certificate = {};
     std::function<std::vector<http::DiskFacts>()> disks = {};
     std::function<void(MetricsBuilder*)> collect = {};
     NodeHealth* health = nullptr;
