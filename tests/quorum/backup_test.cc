@@ -105,6 +105,16 @@ TEST_CASE("M-94: a restore has the backup's state, a higher epoch, and no old se
   }
 }
 
+TEST_CASE("Founding::kNever allows a restore", "[quorum][backup]") {
+  BackupCluster cluster(3, GENERATE(false, true));
+  REQUIRE(cluster.BackUp(2).ok());
+  for (const int id : {1, 2, 3}) cluster.Destroy(id);
+  cluster.adjust = [](QuorumOptions& options) { options.founding = Founding::kNever; };
+  REQUIRE(cluster.Prepare(2).ok());
+  cluster.StartAll();
+  for (const int id : {1, 2, 3}) CHECK(cluster.Serves(id, 40));
+}
+
 TEST_CASE("A power failure at any step of a restore and its founding loses nothing", "[quorum][backup]") {
   BackupCluster cluster(1, GENERATE(false, true));
   REQUIRE(cluster.BackUp(1).ok());

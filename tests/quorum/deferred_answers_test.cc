@@ -5,6 +5,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -262,6 +263,55 @@ TEST_CASE_METHOD(DeferringCluster, "Views are revoked at the disk's reserve, and
   CHECK(revocations_with(3 * kReserve) == 2);
   CHECK(revocations_with(kReserve / 16 * 15) == 3);
   CHECK(revocations[1].empty());
+}
+
+// Refuses the threads of readers while `is_short`.
+struct ScarceReaders final : ExecutorFactory {
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    if (is_short && name == "quorate-reader") throw std::system_error(EAGAIN, std::generic_category());
+    return inner->MakeSerial(name);
+  }
+  ExecutorFactory* inner = nullptr;
+  bool is_short = true;
+};
+
+TEST_CASE("A leader that can start no reader hands over, unless the shortage passes", "[readers]") {
+  std::map<int, ScarceReaders> threads;
+  QuorumCluster cluster(3);
+  cluster.adjust_dependencies = [&](QuorumCluster::Member& member, QuorumDependencies& dependencies) {
+    ScarceReaders& own = threads[member.key.id.value()];
+    own.inner = std::exchange(dependencies.executors, &own);
+  };
+  cluster.StartAll();
+  const int first = cluster.AwaitLeader();
+  const auto query = [&](int id) {
+    std::optional<Reply> reply;
+    cluster.At(id).node->RunBesideApply([] { return ""; }, absl::Seconds(5), [&](Reply got) { reply = got; });
+    REQUIRE(cluster.Await([&] { return reply.has_value(); }));
+    return reply->status();
+  };
+  REQUIRE(ReasonOf(query(first)) == Reason::kOverloaded);
+  const auto hands_over = [&] { return cluster.Await([&] { return cluster.Leader() != first; }, absl::Seconds(3)); };
+
+  SECTION("it passes") {
+    threads[first].is_short = false;
+    REQUIRE(query(first).ok());
+    CHECK_FALSE(hands_over());
+  }
+  SECTION("all voters have it") {
+    for (const int id : {1, 2, 3}) REQUIRE_FALSE(query(id).ok());
+    cluster.executor().RunFor(absl::Seconds(3));
+    CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+  }
+  SECTION("it lasts") {
+    REQUIRE(hands_over());
+    const int second = cluster.AwaitLeader();
+    CHECK(second != first);
+    CHECK_FALSE(cluster.Transfer(second, NodeId(first)).ok());
+    // No query tells a follower that its threads are back.
+    cluster.executor().RunFor(absl::Seconds(10));
+    CHECK(cluster.Transfer(second, NodeId(first)).ok());
+  }
 }
 
 }  // namespace

@@ -258,6 +258,34 @@ TEST_CASE("With Founding::kAll an empty majority waits for the silent member", "
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
 }
 
+TEST_CASE("With Founding::kNever empty members found no quorum, but join one", "[quorum]") {
+  EmptyDisks cluster(3);
+  cluster.ListSeats(3, Founding::kNever);
+  cluster.Run({1, 2, 3});
+  CHECK(cluster.StaysLeaderless());
+  CHECK_THAT(cluster.Of(1).not_ready, Contains("check the path"));
+  // They answer "empty", but don't vote for an empty candidate.
+  cluster.ListSeats(3, Founding::kAll);
+  cluster.Crash(1);
+  cluster.Run({1});
+  CHECK(cluster.StaysLeaderless());
+  cluster.Crash(2);
+  cluster.Run({2});
+  cluster.WriteToAll("7");
+  CHECK(cluster.Of(3).is_voter);
+}
+
+TEST_CASE("With Founding::kNever a sole voter begins a quorum only from existing state", "[quorum]") {
+  EmptyDisks cluster(1);
+  const bool has_state = GENERATE(false, true);
+  cluster.adjust = [&](QuorumOptions& options) {
+    options.founding = Founding::kNever;
+    options.existing_state = has_state;
+  };
+  cluster.Run({1});
+  CHECK(cluster.StaysLeaderless() == !has_state);
+}
+
 TEST_CASE("A sole founder on a new disk joins its old quorum, or stops serving if it has data", "[quorum]") {
   EmptyDisks cluster(1);
   for (int i = 0; i < 2; ++i) cluster.AddMember();

@@ -65,6 +65,7 @@ class Disasters {
       ExpectHealth();
     }
     LoseVotes();
+    if (Fine()) ForbidFounding();
     result_.violation = quorum_.violation();
     result_.trace_hash = scheduler_.trace().value();
     result_.events = scheduler_.events();
@@ -197,7 +198,8 @@ class Disasters {
     const bool has_founder = deployment_.style == Deployment::Style::kSoleFounder;
     const bool can_found = has_founder ? std::ranges::count(lost, 0) > 0 : count > all_.size() / 2;
     if (has_founder && can_found) quorum_.At(0).lists_peers = OneIn(2);
-    may_fork_ = can_found && (!quorum_.At(0).lists_peers || (!is_calm && deployment_.founding == Founding::kMajority));
+    may_fork_ = can_found && !never_founds_ &&
+                (!quorum_.At(0).lists_peers || (!is_calm && deployment_.founding == Founding::kMajority));
     for (const int i : lost) {
       quorum_.At(i).may_halt = may_fork_;  // a second history is far behind one that was ever recovered
       Wipe(i);
@@ -227,6 +229,33 @@ class Disasters {
         Count(FaultKind::kReplaceDisk);
       ExpectHealth();
     }
+  }
+
+  // The operator sets Founding::kNever, as the guide says. Then all members start on a wrong path, and volumes are
+  // lost.
+  void ForbidFounding() {
+    never_founds_ = true;
+    std::vector<SimDisk> disks;
+    StopAll();
+    for (const int i : all_) {
+      quorum_.At(i).adjust = [](QuorumOptions& options, QuorumDependencies&) { options.founding = Founding::kNever; };
+      disks.push_back(quorum_.At(i).files.SaveDisk());
+      quorum_.ReplaceDisk(i, SimDisk());
+      Release(i);
+    }
+    Disturb();
+    const auto has_log = [this](int i) { return Describe(i).log_end > Offset(0); };
+    if (RunUntil([&] { return std::ranges::any_of(all_, has_log); }, kDetectionMax))
+      return quorum_.Fail("I-32", "members found a quorum in spite of Founding::kNever:" + Reports());
+    StopAll();
+    for (const int i : all_) {
+      quorum_.ReplaceDisk(i, disks[static_cast<size_t>(i)]);
+      Release(i);
+    }
+    ExpectHealth();
+    if (!Fine()) return;
+    LoseVolumes();
+    ExpectHealth();
   }
 
   void RestoreBackups() {
@@ -367,6 +396,7 @@ class Disasters {
   std::vector<int> all_;
   RunResult result_;
   bool is_writing_ = true;
+  bool never_founds_ = false;
   StateId acknowledged_ = 0;  // the newest acknowledged record of the history that the operator keeps
   StateId shared_ = 0;        // what all disks held when the members were last ready
   Offset shared_end_;

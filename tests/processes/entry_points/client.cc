@@ -28,6 +28,7 @@ class ClientEntry final : public EntryPoint {
  public:
   absl::Status Open(const Settings& settings) override {
     ProposalClientOptions options{.exactly_once = !kHasWrite<ProposalClient>};
+    options.tls = settings.Tls();
     const std::vector<Voter> servers = ParseMembers(settings.Text("members")).value();
     for (const Voter& server : servers) options.servers.push_back(server.endpoints.front());
     if (settings.Has("topic")) {

@@ -40,11 +40,10 @@ class ClusterEntry final : public EntryPoint {
       options.storage = {};
       options.topics.clear();
     }
-    if (settings.Has("version")) {
-      options.configure = [settings](NodeOptions& node) {
-        node.quorate_version_max = static_cast<int16_t>(settings.Number("version"));
-      };
-    }
+    options.configure = [settings](NodeOptions& node) {
+      settings.FillFounding(&node.founding);
+      if (settings.Has("version")) node.quorate_version_max = static_cast<int16_t>(settings.Number("version"));
+    };
     auto member = ClusterMember::Open(std::move(options));
     if (!member.ok()) return member.status();
     member_ = *std::move(member);

@@ -41,12 +41,22 @@ struct Settings {
     if (Has("segment_bytes")) options->storage.segment_bytes = static_cast<uint64_t>(Number("segment_bytes"));
     options->listener.bind.host = Text("bind");
     options->log_sink = FaultyLog();
-    if (Has("key")) {
-      options->tls = {
-          .key_store_file = Text("key"), .trust_store_file = Text("trust"), .client_auth = TlsClientAuth::kRequired};
+    options->tls = Tls();
+  }
+  [[nodiscard]] std::optional<TlsOptions> Tls() const {
+    if (!Has("key")) return std::nullopt;
+    return TlsOptions{
+        .key_store_file = Text("key"), .trust_store_file = Text("trust"), .client_auth = TlsClientAuth::kRequired};
+  }
+  // Release 1.0 lacks kNever.
+  template <typename Mode>
+  void FillFounding([[maybe_unused]] Mode* founding) const {
+    if constexpr (requires { Mode::kNever; }) {
+      if (Has("never_founds")) *founding = Mode::kNever;
     }
   }
   void FillGroup(QuorumOptions* options) const {
+    FillFounding(&options->founding);
     if (Has("level")) options->level_max = Number("level");
     if (Has("log_bytes")) options->snapshots.log_bytes = static_cast<uint64_t>(Number("log_bytes"));
     options->validate = [](absl::string_view record) {

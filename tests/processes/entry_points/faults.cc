@@ -164,8 +164,8 @@ void Pass(const std::string& place) {
 }
 
 FileSystem* FaultyFiles() {
-  static FaultyFileSystem files;
-  return &files;
+  static auto* const files = new FaultyFileSystem;  // it outlasts the exit handlers
+  return files;
 }
 
 std::shared_ptr<LogSink> FaultyLog() { return std::make_shared<FaultySink>(); }

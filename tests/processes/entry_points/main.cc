@@ -1,6 +1,9 @@
 // entry_point KEY=VALUE…: one process of rig.py. It reads lines "TAG COMMAND ARGUMENT…", runs each on a thread of its
 // own, and prints "TAG ok TEXT" or "TAG OUTCOME retriable|final MESSAGE". It ends with its input.
+#include <unistd.h>
+
 #include <cstdlib>
+#include <fstream>
 #include <iostream>
 #include <mutex>
 #include <thread>
@@ -27,9 +30,43 @@ void Print(const std::string& tag, const Answer& answer) {
   std::cout << tag << ' ' << absl::StrReplaceAll(text, {{"\n", " "}}) << std::endl;
 }
 
+// Release 1.0 has no readers.
+template <typename Group>
+Answer Scan([[maybe_unused]] Group* group) {
+  if constexpr (requires { &Group::RunBesideApply; }) {
+    return Await<Answer>([&](auto done) {
+      group->RunBesideApply([] { return Pass("scan"), Answer(std::string()); }, absl::Seconds(1), done);
+    });
+  }
+  return absl::UnimplementedError("no such call");
+}
+
+// Writes this process's authority to the file `trust`, and a new key with its certificate to `key`.
+Answer Certify(const std::string& trust, const std::string& key, absl::Duration lifetime) {
+  static const TlsCertificate authority = MakeCertificateAuthority({.subject = "authority"}).value();
+  const TlsCertificate issued = IssueCertificate(authority, {"member", {"127.0.0.1"}, lifetime}).value();
+  if (!std::ifstream(trust)) std::ofstream(trust) << authority.certificate_pem;
+  std::ofstream(key) << issued.key_pem << issued.certificate_pem;
+  return std::string();
+}
+
+// The command "exit" answers from the last exit handler, which lasts until the fault "exit_hangs" ends.
+const std::string* tag_of_exit = nullptr;
+void LingerAtExit() {
+  Print(*tag_of_exit, std::string());
+  Pass("exit");
+  std::_Exit(0);  // the C library might wait for the reader of stdin
+}
+[[noreturn]] void Exit(const std::string& tag) {
+  tag_of_exit = &tag;
+  SetFault("exit_hangs", 1);
+  std::exit(0);
+}
+
 Answer RunOnGroup(QuorumNode* group, const std::string& command, const std::vector<std::string>& arguments) {
   if (group == nullptr) return absl::NotFoundError("no group is open");
   if (command == "level") return absl::StrCat(group->Describe().level);
+  if (command == "scan") return Scan(group);
   if (command == "backup") {
     return AnswerOf(Await<absl::StatusOr<BackupInfo>>([&](auto done) {
                       group->Backup(arguments.at(0), kCallTimeout, done);
@@ -50,6 +87,7 @@ Answer Run(EntryPoint& entry, const Settings& settings, const std::string& comma
     return std::string();
   }
   if (command == "strikes") return absl::StrCat(Strikes(arguments.at(0)));
+  if (command == "certify") return Certify(arguments.at(0), arguments.at(1), absl::Seconds(number(2)));
   if (command == "open") return AnswerOf(entry.Open(settings));
   if (command == "create") return AnswerOf(entry.Create());
   if (command == "ready") return AnswerOf(entry.WaitUntilReady(absl::Seconds(1)));
@@ -78,6 +116,7 @@ Answer Run(EntryPoint& entry, const Settings& settings, const std::string& comma
   for (std::string line; std::getline(std::cin, line);) {
     std::thread([&, line] {
       const std::vector<std::string> words = absl::StrSplit(line, ' ');
+      if (words.at(1) == "exit") Exit(words.at(0));
       Print(words.at(0), Run(*entry, settings, words.at(1), {words.begin() + 2, words.end()}));
     }).detach();
   }
@@ -93,5 +132,7 @@ int main(int argc, char** argv) {
     const std::pair<std::string, std::string> setting = absl::StrSplit(argv[i], absl::MaxSplits('=', 1));
     settings.values.insert(setting);
   }
+  if (settings.Has("user") && ::setuid(static_cast<uid_t>(settings.Number("user"))) != 0) return 1;
+  std::atexit(quorate::entry_points::LingerAtExit);
   quorate::entry_points::Serve(settings);
 }

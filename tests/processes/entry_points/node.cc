@@ -20,7 +20,7 @@ class NodeEntry final : public EntryPoint {
     absl::StatusOr<NodeOptions> options = ParseServerProperties(settings.Text("properties"), "settings", {}, &warnings);
     if (!options.ok()) return options.status();
     options->format_if_empty = NodeFormat{.cluster_id = kClusterName};
-    options->founding = Founding::kAll;
+    if (!settings.Has("never_founds")) options->founding = Founding::kAll;
     auto node = Node::Create(
         *options,
         {.files = FaultyFiles(), .log_sink = FaultyLog(), .on_fault = [](const absl::Status&) { Pass("on_fault"); }});

@@ -97,6 +97,8 @@ class Service:
         self.kind, self.quorate, self.program, self.folder = kind, quorate, program, folder
         self.partitions = 1 if kind == "member" else 3
         self.settings: dict[str, object] = {"bind": "127.0.0.1"}
+        self.own_settings: dict[int, dict[str, object]] = {}  # by node
+        self.wrapper: list[str] = []  # a command that runs the program
         self.processes: dict[int, Process] = {}
         self.peer_ports, self.ports, self.http_ports = (dict(enumerate(free_ports(CLIENT), 1)) for _ in range(3))
         self.numbers = itertools.count()
@@ -132,7 +134,8 @@ class Service:
         properties = {
             "process.roles": "broker,controller", "node.id": node, "log.dirs": settings["data"],
             "controller.quorum.voters": settings["members"], "quorate.http.listener": settings["http"],
-            "listeners": listeners(settings["bind"]), "advertised.listeners": listeners("127.0.0.1"),
+            "listeners": listeners(settings["bind"]),
+            "advertised.listeners": listeners(settings.get("host", "127.0.0.1")),
             "controller.listener.names": "CONTROLLER", "inter.broker.listener.name": "BROKER",
             "listener.security.protocol.map": f"BROKER:{protocol},CONTROLLER:{protocol}",
             "log.retention.ms": -1,  # keepsake.py opens old records
@@ -140,6 +143,8 @@ class Service:
         if "key" in settings:
             properties |= {"ssl.keystore.location": settings["key"], "ssl.truststore.location": settings["trust"],
                            "ssl.client.auth": "required"}
+        if "never_founds" in settings:
+            properties["quorate.quorum.founding"] = "never"
         if "version" in settings:
             properties["quorate.version.max"] = settings["version"]
         return "".join(f"{key}={value}\n" for key, value in properties.items())
@@ -150,10 +155,10 @@ class Service:
         """Returns the result of Open."""
         settings = {"kind": self.kind, "id": node, "members": self.members(*IDS), "data": self.data(node),
                     "partitions": self.partitions, "port": self.ports[node],
-                    "http": f"127.0.0.1:{self.http_ports[node]}"} | self.settings | own
+                    "http": f"127.0.0.1:{self.http_ports[node]}"} | self.settings | self.own_settings.get(node, {}) | own
         if settings["kind"] == "node":
             settings["properties"] = self.properties(node, settings)
-        command = [program or self.program, *(f"{key}={value}" for key, value in settings.items())]
+        command = [*self.wrapper, program or self.program, *(f"{key}={value}" for key, value in settings.items())]
         self.processes[node] = Process(command, self.folder / f"{node}.log")
         for fault in faults:
             self.fault(node, fault)
