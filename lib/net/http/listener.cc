@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstring>
 #include <memory>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -78,7 +79,11 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(ListenerOptions option
                      absl::StrCat("no file descriptor is left: ", std::strerror(errno)));
   }
   listener->TakeSpares();
-  listener->worker_ = executors->MakeSerial("quorate-scrape");
+  try {
+    listener->worker_ = executors->MakeSerial("quorate-scrape");
+  } catch (const std::system_error& error) {
+    return NoThreadError(error);
+  }
   absl::StatusOr<std::thread> thread = TryStartThread("quorate-http", [raw = listener.get()] { raw->Run(); });
   if (!thread.ok()) return thread.status();
   listener->thread_ = *std::move(thread);

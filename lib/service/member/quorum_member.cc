@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "base/guarded_log_sink.h"
 #include "base/mutex.h"
 #include "base/problem_list.h"
+#include "base/threads.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/disk/directory_role.h"
@@ -35,11 +37,19 @@ namespace {
 // Runs a step of Open that calls the application's factories.
 template <typename Step>
 absl::Status WithoutThrowing(Step step) {
-  return Caught(step, [](const std::exception* thrown) {
+  const auto refusal = [](const std::exception* thrown) {
     const char* what = thrown != nullptr ? thrown->what() : "an unknown exception";
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
                      absl::StrCat("a part of the member couldn't be made: ", what));
-  });
+  };
+  const auto with_threads = [&]() -> absl::Status {
+    try {
+      return step();
+    } catch (const std::system_error& error) {
+      return error.code() == std::errc::resource_unavailable_try_again ? NoThreadError(error) : refusal(&error);
+    }
+  };
+  return Caught(with_threads, refusal);
 }
 
 MemberService::Parts ServicePartsOf(const QuorumMemberOptions& options) {
