@@ -59,7 +59,6 @@ TEST_CASE("No thread of a running node, quorum member or client receives the app
   const std::map<std::string, uint64_t> before = SignalMasks();
   const testing::TempDir root;
   {
-    // Create a client first, so that gRPC's threads are started by the client.
     const auto port = static_cast<uint16_t>(testing::FreePorts(1).at(0));
     const Endpoint address{"CONTROLLER", "localhost", port};
     const auto client = ProposalClient::Create({.servers = {address}}).value();
@@ -71,6 +70,7 @@ TEST_CASE("No thread of a running node, quorum member or client receives the app
     options.storage.path = root / "member";
     options.format_if_empty = DirectoryIdentity{ClusterId(Uuid(1, 2)), NodeId(1), DirectoryId(Uuid(3, 4))};
     options.listener.bind = address;
+    options.listener.serve_tcp = false;  // so that gRPC's threads start too
     options.quorum.initial_voters = {{{NodeId(1)}, {address}}};
     options.state_machine = &machine;
     options.attach = [&](QuorumNode* node, GrpcListener* listener) {
