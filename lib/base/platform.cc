@@ -37,11 +37,9 @@ int64_t CountLinksWithFstat(int file) {
 
 #include <linux/aio_abi.h>
 #include <linux/magic.h>
-#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/eventfd.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/syscall.h>
@@ -227,11 +225,6 @@ ssize_t SendFile(int socket, int file, off_t position, size_t length) {
 
 int MoreToSendFlag() { return MSG_MORE; }
 
-bool HasSentAll(int socket) {
-  int in_flight = 0;
-  return ::ioctl(socket, SIOCOUTQ, &in_flight) != 0 || in_flight == 0;
-}
-
 void AcknowledgeNow(int socket) {
   const int on = 1;
   ::setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on));
@@ -300,8 +293,6 @@ bool HasSendFile() { return false; }
 ssize_t SendFile(int, int, off_t, size_t) { return NoSuchCall(); }
 
 int MoreToSendFlag() { return 0; }
-
-bool HasSentAll(int) { return false; }
 
 void AcknowledgeNow(int) {}
 

@@ -36,7 +36,7 @@ int64_t CountHardLinks(int file);
 timespec ChangeTime(const struct stat& file);
 // Makes `descriptor` refer to the file of `by`, and keeps it closed on exec.
 int ReplaceDescriptor(int descriptor, int by);
-// Asks the kernel to forget the clean pages of the file's first `length` bytes. Fallback: does nothing.
+// Asks the kernel to forget the clean pages of the file's first `length` bytes. macOS: does nothing.
 void DropCachedPages(int file, uint64_t length);
 // Asks the kernel to read a range of the file into the page cache, without waiting. Fallback: does nothing.
 void FetchPages(int file, uint64_t offset, uint64_t length);
@@ -104,8 +104,8 @@ bool HasSendFile();
 ssize_t SendFile(int socket, int file, off_t position, size_t length);
 // Returns the send flag MSG_MORE. The fallback returns 0.
 int MoreToSendFlag();
-// Whether the TCP peer has acknowledged all bytes written to the socket. The fallback always returns false, so a caller
-// that polls this function waits until its deadline.
+// Whether the TCP peer has acknowledged all bytes written to the socket, which means that its send buffer is empty.
+// It is also true if the system refuses to tell.
 bool HasSentAll(int socket);
 // Sends the socket's delayed TCP acknowledgement now. Fallback: nothing.
 void AcknowledgeNow(int socket);

@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -27,10 +28,6 @@ int Accept(int socket, sockaddr* address, socklen_t* length) {
 }
 
 int ReplaceDescriptor(int descriptor, int by) { return ::dup3(by, descriptor, O_CLOEXEC); }
-
-void DropCachedPages(int file, uint64_t length) {
-  ::posix_fadvise(file, 0, static_cast<off_t>(length), POSIX_FADV_DONTNEED);
-}
 
 void FetchPages(int file, uint64_t offset, uint64_t length) {
   ::posix_fadvise(file, static_cast<off_t>(offset), static_cast<off_t>(length), POSIX_FADV_WILLNEED);
@@ -71,8 +68,6 @@ int ReplaceDescriptor(int descriptor, int by) {
   return ::dup2(by, descriptor) < 0 || ::fcntl(descriptor, F_SETFD, FD_CLOEXEC) != 0 ? -1 : descriptor;
 }
 
-void DropCachedPages(int, uint64_t) {}
-
 void FetchPages(int, uint64_t, uint64_t) {}
 
 void DiscardPendingSignal(int number) {
@@ -94,7 +89,15 @@ int SyncDirectory(int directory) { return SyncFile(directory); }
 
 timespec ChangeTime(const struct stat& file) { return file.st_ctimespec; }
 
+void DropCachedPages(int, uint64_t) {}
+
 int KeepAliveIdleOption() { return TCP_KEEPALIVE; }
+
+bool HasSentAll(int socket) {
+  int in_flight = 0;
+  socklen_t size = sizeof(in_flight);
+  return ::getsockopt(socket, SOL_SOCKET, SO_NWRITE, &in_flight, &size) != 0 || in_flight == 0;
+}
 
 void NameThisThread(const char* name) { ::pthread_setname_np(name); }
 
@@ -114,7 +117,21 @@ int SyncDirectory(int directory) { return ::fsync(directory); }
 
 timespec ChangeTime(const struct stat& file) { return file.st_ctim; }
 
+void DropCachedPages(int file, uint64_t length) {
+  ::posix_fadvise(file, 0, static_cast<off_t>(length), POSIX_FADV_DONTNEED);
+}
+
 int KeepAliveIdleOption() { return TCP_KEEPIDLE; }
+
+bool HasSentAll(int socket) {
+#ifdef FIONWRITE
+  constexpr auto kUnacknowledgedBytes = FIONWRITE;
+#else
+  constexpr auto kUnacknowledgedBytes = TIOCOUTQ;  // Linux's other name for SIOCOUTQ
+#endif
+  int in_flight = 0;
+  return ::ioctl(socket, kUnacknowledgedBytes, &in_flight) != 0 || in_flight == 0;
+}
 
 void NameThisThread(const char* name) { ::pthread_setname_np(::pthread_self(), name); }
 
