@@ -292,8 +292,11 @@ void AcceptLoop::ReleaseSlot(Pending* pending) {
 // Frees the overflow slot of the oldest connection. If the loop dropped the newest connection instead, idle connections
 // could hold all overflow slots, and another node could never connect.
 void AcceptLoop::DropOldestOverflow() {
-  const auto oldest = std::find_if(pending_.begin(), pending_.end(),
-                                   [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
+  auto oldest = std::find_if(pending_.begin(), pending_.end(),
+                             [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
+  // A TLS handshake takes round trips, so while it is young, the newcomer goes instead.
+  if (oldest->tls != nullptr && oldest->deadline - MonotonicNow() > oldest->silence_max - kOverflowGrace)
+    oldest = std::prev(pending_.end());
   // Read once more before dropping the connection, because its first bytes may have arrived since the last poll.
   if (oldest->draining || Advance(&*oldest)) {
     registry_->NoteRefusal(oldest->host);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/recent_problems.h"
@@ -13,12 +14,16 @@
 namespace quorate::net {
 namespace {
 
-// Each new connection beyond the limits costs a sweep, so a large ulimit -n must not make that sweep long.
+// Each new connection beyond the limits ranks those in the overflow slots, whatever ulimit -n is.
 constexpr int kOverflowSlotsMax = 256;
+// After a sweep of many connections, new ones cause no other for this many times its duration. An accept loop that
+// falls behind keeps out the nodes too.
+constexpr int kSweepRest = 20;
+constexpr size_t kFewConnections = 16;
 constexpr int kToolSlots = 8;
 
 template <typename Key>
-int CountIn(const std::map<Key, int>& counts, const typename std::map<Key, int>::key_type& key) {
+int CountIn(const std::map<Key, int>& counts, const Key& key) {
   const auto found = counts.find(key);
   return found == counts.end() ? 0 : found->second;
 }
@@ -32,13 +37,14 @@ bool OverflowSlot::Claim(CallerKind kind) {
 }
 
 bool ConnectionRegistry::HasRoom(const std::string& address, const ConnectionCaps& caps) {
-  const auto fits = [&] {
+  {
     const MutexLock lock(mutex_);
-    return ReachedLimit(address, caps).empty();
-  };
-  if (fits()) return true;
+    if (ReachedLimit(address, caps).empty()) return true;
+    if (entries_.size() > kFewConnections && MonotonicNow() < sweeps_again_) return false;
+  }
   Sweep();
-  return fits();
+  const MutexLock lock(mutex_);
+  return ReachedLimit(address, caps).empty();
 }
 
 void ConnectionRegistry::Add(int fd, const std::string& address) {
@@ -81,9 +87,9 @@ bool ConnectionRegistry::Settle(Entry* entry, CallerKind kind) {
   } else if (!HasLastingSlot(kind)) {
     return false;
   }
-  Count(*entry, -1);
+  Count(entry->slot->fd_, *entry, -1);
   entry->kind = kind;
-  Count(*entry, 1);
+  Count(entry->slot->fd_, *entry, 1);
   entry->slot->may_stay_ = true;
   return true;
 }
@@ -97,28 +103,31 @@ void ConnectionRegistry::Evict(Instant now) {
   std::vector<Entry> evicted;
   {
     const MutexLock lock(mutex_);
-    if (CountIn(per_kind_, std::nullopt) == 0) return;
-    std::vector<Entries::iterator> waiting;
+    // Known clients go first, and peers last. Among the others, the oldest goes if it has had its grace, or else the
+    // newest.
+    const auto rank = [now](const Entry& entry) {
+      const absl::Duration age = now - entry.deadline + kOverflowTimeout;
+      const bool has_grace = age < kOverflowGrace;
+      return std::tuple(!entry.was_refused, entry.slot->awaits_hello_, has_grace, has_grace ? age : -age);
+    };
     const auto evict = [&](Entries::iterator it) QUORATE_REQUIRES(mutex_) {
       evicted.push_back(it->second);
-      return Erase(it);
+      Erase(it);
     };
-    for (auto it = entries_.begin(); it != entries_.end();) {
-      Entry& entry = it->second;
-      if (!entry.kind.has_value() && now >= entry.deadline && !Settle(&entry, CallerKind::kClient)) {
-        it = evict(it);
-        continue;
+    std::vector<Entries::iterator> waiting;
+    for (const int fd : in_overflow_) waiting.push_back(entries_.find(fd));
+    for (const Entries::iterator it : std::exchange(waiting, {})) {
+      if (now < it->second.deadline) {
+        waiting.push_back(it);
+      } else if (!Settle(&it->second, CallerKind::kClient)) {
+        evict(it);
       }
-      if (!entry.kind.has_value()) waiting.push_back(it);
-      ++it;
     }
-    // Known clients go first, and then the oldest. If the newest went, silent connections could hold all the slots.
-    const auto rank = [](Entries::iterator it) {
-      return std::tuple(!it->second.was_refused, it->second.slot->awaits_hello_, it->second.deadline);
-    };
-    std::sort(waiting.begin(), waiting.end(), [&](auto a, auto b) { return rank(a) > rank(b); });
-    const int slots = std::min(options_.descriptors.unidentified_connections(), kOverflowSlotsMax);
-    for (; std::ssize(waiting) > slots; waiting.pop_back()) evict(waiting.back());
+    while (std::ssize(waiting) > std::min(options_.descriptors.unidentified_connections(), kOverflowSlotsMax)) {
+      const auto first = std::ranges::min_element(waiting, {}, [&](Entries::iterator it) { return rank(it->second); });
+      evict(*first);
+      waiting.erase(first);
+    }
   }
   for (const Entry& entry : evicted) {
     if (!entry.was_refused) Refuse(entry.address, entry.caps);
@@ -133,12 +142,14 @@ void ConnectionRegistry::Remove(int fd) {
 
 void ConnectionRegistry::Sweep() {
   const MutexLock lock(mutex_);
+  const Instant began = MonotonicNow();
   for (auto it = entries_.begin(); it != entries_.end();) {
     struct stat info {};
     const bool lives =
         ::fstat(it->first, &info) == 0 && info.st_dev == it->second.device && info.st_ino == it->second.inode;
     it = lives ? std::next(it) : Erase(it);
   }
+  sweeps_again_ = began + kSweepRest * (MonotonicNow() - began);
 }
 
 void ConnectionRegistry::NoteRefusal(const std::string& address) { Refuse(address, {}); }
@@ -197,17 +208,22 @@ void ConnectionRegistry::Insert(int fd, Entry entry) {
   if (::fstat(fd, &info) != 0) return;
   entry.device = info.st_dev;
   entry.inode = info.st_ino;
-  Count(entry, 1);
+  Count(fd, entry, 1);
   entries_.emplace(fd, std::move(entry));
 }
 
 ConnectionRegistry::Entries::iterator ConnectionRegistry::Erase(Entries::iterator it) {
-  Count(it->second, -1);
+  Count(it->first, it->second, -1);
   return entries_.erase(it);
 }
 
-void ConnectionRegistry::Count(const Entry& entry, int change) {
-  per_kind_[entry.kind] += change;
+void ConnectionRegistry::Count(int fd, const Entry& entry, int change) {
+  if (!entry.kind.has_value()) {
+    if (change > 0) in_overflow_.insert(fd);
+    if (change < 0) in_overflow_.erase(fd);
+    return;
+  }
+  per_kind_[*entry.kind] += change;
   if (entry.kind != CallerKind::kClient) return;
   if (entry.caps.relayed.has_value()) relayed_clients_ += change;
   if ((clients_per_address_[entry.address] += change) == 0) clients_per_address_.erase(entry.address);

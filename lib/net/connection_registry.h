@@ -28,8 +28,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
-#include <vector>
 
 #include "absl/time/time.h"
 #include "base/mutex.h"
@@ -44,6 +44,9 @@ namespace quorate::net {
 // A connection in an overflow slot has this long to send its first bytes, and as long again to show who is calling.
 // That is enough for nodes and quorate's tools, which speak at once.
 inline constexpr absl::Duration kOverflowTimeout = absl::Seconds(2);
+// For this long it isn't evicted for a newcomer. Otherwise a queue of waiting clients would evict every connection
+// before its first round trip.
+inline constexpr absl::Duration kOverflowGrace = absl::Milliseconds(200);
 
 // Limits that can only lower a port's own.
 struct ConnectionCaps {
@@ -92,7 +95,8 @@ class ConnectionRegistry : public std::enable_shared_from_this<ConnectionRegistr
   // Admit needs a registry that a shared_ptr owns.
   explicit ConnectionRegistry(Options options) : options_(std::move(options)) {}
 
-  // Returns whether the limits allow another client from `address`. Calls Sweep before it returns false.
+  // Returns whether the limits allow another client from `address`. Calls Sweep before it returns false, unless a
+  // flood of connections would spend too much time on that.
   bool HasRoom(const std::string& address, const ConnectionCaps& caps = {});
   // Counts a client, whatever the limits.
   void Add(int fd, const std::string& address);
@@ -142,7 +146,7 @@ class ConnectionRegistry : public std::enable_shared_from_this<ConnectionRegistr
       QUORATE_REQUIRES(mutex_);
   void Insert(int fd, Entry entry) QUORATE_REQUIRES(mutex_);
   Entries::iterator Erase(Entries::iterator it) QUORATE_REQUIRES(mutex_);
-  void Count(const Entry& entry, int change) QUORATE_REQUIRES(mutex_);
+  void Count(int fd, const Entry& entry, int change) QUORATE_REQUIRES(mutex_);
   // Runs without the lock, because the log sink is the application's code.
   void Refuse(const std::string& address, const ConnectionCaps& caps) QUORATE_EXCLUDES(mutex_);
 
@@ -152,7 +156,9 @@ class ConnectionRegistry : public std::enable_shared_from_this<ConnectionRegistr
 
   mutable Mutex mutex_;
   Entries entries_ QUORATE_GUARDED_BY(mutex_);  // by descriptor
-  std::map<std::optional<CallerKind>, int> per_kind_ QUORATE_GUARDED_BY(mutex_);
+  std::set<int> in_overflow_ QUORATE_GUARDED_BY(mutex_);
+  std::map<CallerKind, int> per_kind_ QUORATE_GUARDED_BY(mutex_);
+  Instant sweeps_again_ QUORATE_GUARDED_BY(mutex_);
   std::map<std::string, int> clients_per_address_ QUORATE_GUARDED_BY(mutex_);
   int relayed_clients_ QUORATE_GUARDED_BY(mutex_) = 0;
   std::optional<Refusal> last_refusal_ QUORATE_GUARDED_BY(mutex_);

@@ -349,10 +349,10 @@ TEST_CASE("Overflow slots are few, and known clients lose theirs first and peers
       ConnectionRegistry::Options{.total_max = 0, .per_address_max = 1, .descriptors = DescriptorBudget(64)});
   std::vector<int> sockets, evicted;
   std::vector<std::shared_ptr<OverflowSlot>> slots;
-  const Instant start;
+  Instant now;
   const auto connect = [&](bool awaits_hello = false) {
     const int index = static_cast<int>(slots.size());
-    const Instant now = start + absl::Milliseconds(index);
+    now = now + absl::Milliseconds(1);
     sockets.push_back(::socket(AF_INET, SOCK_STREAM, 0));
     slots.push_back(registry->Admit(sockets.back(), "x", {}, now));
     slots.back()->OnEviction([&evicted, index] { evicted.push_back(index); }, awaits_hello);
@@ -363,17 +363,20 @@ TEST_CASE("Overflow slots are few, and known clients lose theirs first and peers
   connect();
   CHECK_FALSE(connect()->Claim(CallerKind::kClient));
   for (int i = 0; i < 3; ++i) connect();
-  CHECK(evicted == std::vector{2, 1});
+  CHECK(evicted == std::vector{2, 5});
+  now = now + kOverflowGrace;
+  connect();
+  CHECK(evicted == std::vector{2, 5, 1});
   CHECK_FALSE(slots[1]->Claim(CallerKind::kNode));
 
   // Callers that pose as nodes can't take the peers' slots.
-  for (size_t i = 3; i < 6; ++i) CHECK(slots[i]->Claim(CallerKind::kNode));
+  for (const size_t i : {3U, 4U, 6U}) CHECK(slots[i]->Claim(CallerKind::kNode));
   CHECK(connect()->Claim(CallerKind::kNode));
   CHECK_FALSE(connect()->Claim(CallerKind::kNode));
   CHECK(slots[0]->Claim(CallerKind::kPeer));
-  registry->Evict(start + absl::Minutes(1));
-  CHECK(evicted == std::vector{2, 1, 7});
-  CHECK(registry->refused() == 3);
+  registry->Evict(now + kOverflowTimeout);
+  CHECK(evicted == std::vector{2, 5, 1, 8});
+  CHECK(registry->refused() == 4);
   for (const int socket : sockets) ::close(socket);
 }
 
