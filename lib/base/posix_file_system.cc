@@ -58,29 +58,19 @@ constexpr std::chrono::milliseconds kDescriptorPoll{5};
 
 bool LacksDescriptor(int result) { return result < 0 && (errno == EMFILE || errno == ENFILE); }
 
-template <typename Call>
-int OpenBefore(std::chrono::steady_clock::time_point deadline, Call open) {
-  while (true) {
-    const int result = RetryOnEintr(open);
-    if (!LacksDescriptor(result) || std::chrono::steady_clock::now() >= deadline) return result;
+// Returns whether the descriptor is still lacking.
+bool RepeatUntil(std::chrono::steady_clock::time_point deadline, absl::FunctionRef<bool()> lacks) {
+  while (lacks()) {
+    if (std::chrono::steady_clock::now() >= deadline) return true;
     std::this_thread::sleep_for(kDescriptorPoll);
   }
+  return false;
 }
 
-// Waits for a descriptor where base/descriptor_wait.h says so.
 template <typename Call>
 int OpenPatiently(Call open) {
-  // A thread that has waited in vain doesn't wait again at once, or a task with many files would take many times as
-  // long.
-  thread_local std::chrono::steady_clock::time_point waits_again;
-  int result = RetryOnEintr(open);
-  if (LacksDescriptor(result)) {
-    const auto now = std::chrono::steady_clock::now();
-    if (!thread_blocks_signals || NoDescriptorWait::Holds() || now < waits_again) return result;
-    result = OpenBefore(now + kDescriptorPatience, open);
-  }
-  waits_again = {};
-  if (LacksDescriptor(result)) waits_again = std::chrono::steady_clock::now() + kDescriptorPatience;
+  int result = -1;
+  RepeatForDescriptor([&] { return LacksDescriptor(result = RetryOnEintr(open)); }, ThisThreadWaitsForDescriptors());
   return result;
 }
 
@@ -394,6 +384,22 @@ std::optional<std::string> RealPath(const std::string& path) {
 
 }  // namespace
 
+bool ThisThreadWaitsForDescriptors() { return thread_blocks_signals && !NoDescriptorWait::Holds(); }
+
+void RepeatForDescriptor(absl::FunctionRef<bool()> lacks, bool waits) {
+  // A thread that has waited in vain doesn't wait again at once, or a task with many files would wait for each.
+  thread_local std::chrono::steady_clock::time_point waits_again;
+  if (lacks()) {
+    const auto now = std::chrono::steady_clock::now();
+    if (!waits || now < waits_again) return;
+    if (RepeatUntil(now + kDescriptorPatience, lacks)) {
+      waits_again = now + 2 * kDescriptorPatience;
+      return;
+    }
+  }
+  waits_again = {};
+}
+
 absl::StatusOr<std::string> PosixFileSystemAdapter::AbsolutePath(const std::string& path) {
   if (std::optional<std::string> real = RealPath(path)) return *std::move(real);
   if (errno != ENOENT) return ErrnoError("realpath", path, errno);
@@ -512,13 +518,18 @@ PosixFileSystemAdapter::~PosixFileSystemAdapter() {
 }
 
 int PosixFileSystemAdapter::OpenDirectory(const std::string& path, std::unique_lock<std::mutex>* lock) {
-  const auto open = [&] { return ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); };
-  if (const int descriptor = RetryOnEintr(open); !LacksDescriptor(descriptor)) return descriptor;
+  int descriptor = -1;
+  const auto lacks = [&] {
+    descriptor = RetryOnEintr([&] { return ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
+    return LacksDescriptor(descriptor);
+  };
+  if (!lacks()) return descriptor;
   const auto deadline = std::chrono::steady_clock::now() + kDescriptorPatience;
   *lock = std::unique_lock<std::mutex>(mutex_);
   if (reserve_ >= 0) ::close(std::exchange(reserve_, -1));
   // Any other thread may take the descriptor that has just become free.
-  return OpenBefore(deadline, open);
+  RepeatUntil(deadline, lacks);
+  return descriptor;
 }
 
 void PosixFileSystemAdapter::RestoreReserve(std::unique_lock<std::mutex> lock) {

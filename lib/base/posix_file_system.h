@@ -23,9 +23,15 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "quorate/file_system.h"
 
 namespace quorate {
+
+// The wait of descriptor_wait.h, also for the files that a database opens itself. `lacks` tries to open one, and
+// returns whether that failed for lack of a descriptor.
+bool ThisThreadWaitsForDescriptors();
+void RepeatForDescriptor(absl::FunctionRef<bool()> lacks, bool waits);
 
 class PosixFileSystemAdapter final : public FileSystem {
  public:

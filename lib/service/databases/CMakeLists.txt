@@ -6,7 +6,9 @@ list(APPEND sqlite_parts errors.cc file_failures.cc foreign_keys.cc migration_wa
      virtual_tables.cc)
 list(APPEND sqlite_parts read_connection.cc views.cc)
 list(TRANSFORM sqlite_parts PREPEND sqlite/)
-set(rocksdb_parts rocksdb_changes.cc rocksdb_folder.cc rocksdb_reads.cc rocksdb_views.cc)
+set(rocksdb_parts rocksdb_changes.cc rocksdb_env.cc rocksdb_folder.cc rocksdb_reads.cc rocksdb_views.cc)
+# It derives from a class of RocksDB, whose own release build has no type information.
+set_source_files_properties(rocksdb_env.cc PROPERTIES COMPILE_OPTIONS -fno-rtti SKIP_UNITY_BUILD_INCLUSION ON)
 foreach(database sqlite rocksdb)
   string(TOUPPER ${database} name)
   set(library PkgConfig::LIB${name})

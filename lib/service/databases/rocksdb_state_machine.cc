@@ -16,6 +16,7 @@
 #include "quorate/system.h"
 #include "quorum/apply/local_call.h"
 #include "service/databases/rocksdb_changes.h"
+#include "service/databases/rocksdb_env.h"
 #include "service/databases/rocksdb_folder.h"
 #include "service/databases/rocksdb_views.h"
 
@@ -81,6 +82,7 @@ rocks::Settings SafeRocksSettings(const rocksdb::Options& given,
   rocksdb::DBOptions& options = settings.database;
   options.create_if_missing = options.create_missing_column_families = true;
   options.error_if_exists = false;
+  if (options.env == rocksdb::Env::Default()) options.env = rocks::PatientEnv();
   // Each write-ahead log would take 70 MiB at once, which is more than the disk's reserve.
   options.allow_fallocate = false;
   // The tables alone then show one commit, with its note. RocksDB can't combine that with pipelined writes.

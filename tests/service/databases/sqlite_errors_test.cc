@@ -1,14 +1,39 @@
 // Tests that an error of the data is a refusal on each member, and that one of the machine never is.
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <cerrno>
+#include <future>
 #include <memory>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
+#include "base/threads.h"
 #include "service/databases/sql_replica.h"
 
 namespace quorate::databases_test {
 namespace {
+
+TEST_CASE("A record that needs a temporary file waits for a descriptor") {
+  const testing::TempDir root;
+  SqlReplica replica(root.path(), "CREATE TABLE t (n)");
+  rlimit usual{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &usual) == 0);
+  const rlimit none{0, usual.rlim_max};
+  std::promise<std::string> verdict;
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
+  std::thread apply = StartThread("test", [&] {
+    verdict.set_value(replica.Write(R"(
+        WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 100)
+        INSERT INTO t SELECT zeroblob(100000) || i FROM c ORDER BY -i)"));
+  });
+  std::future<std::string> result = verdict.get_future();
+  const bool waits = result.wait_for(std::chrono::milliseconds(500)) == std::future_status::timeout;
+  CHECK(::setrlimit(RLIMIT_NOFILE, &usual) == 0);
+  apply.join();
+  CHECK(waits);
+  CHECK(result.get() == "");
+}
 
 TEST_CASE("A search in a full-text index that is out of step fails alone") {
   const testing::TempDir root;

@@ -1,8 +1,11 @@
 #include "service/databases/sqlite/file_failures.h"
 
+#include <cerrno>
 #include <cstddef>
 #include <cstring>
 #include <new>
+
+#include "base/posix_file_system.h"
 
 namespace quorate::databases {
 namespace {
@@ -50,8 +53,15 @@ int WatchedSqliteFileBytes(const sqlite3_vfs* inner) {
 }
 
 int OpenWatchedSqliteFile(sqlite3_vfs* inner, const char* name, sqlite3_file* file, int flags, int* out_flags) {
-  const int code = CountSqliteFileFailure(inner->xOpen(inner, name, file, flags, out_flags));
-  if (code != SQLITE_OK) return code;
+  // A record may need a temporary file, and halts the member without one.
+  int code = SQLITE_OK;
+  const auto lacks = [&] {
+    errno = 0;
+    code = inner->xOpen(inner, name, file, flags, out_flags);
+    return code == SQLITE_CANTOPEN && file->pMethods == nullptr && (errno == EMFILE || errno == ENFILE);
+  };
+  RepeatForDescriptor(lacks, ThisThreadWaitsForDescriptors());
+  if (CountSqliteFileFailure(code) != SQLITE_OK) return code;
   auto* const watched =
       new (reinterpret_cast<char*>(file) + InnerSqliteFileBytes(inner)) WatchedSqliteMethods{{}, file->pMethods};
   sqlite3_io_methods* const methods = watched;
