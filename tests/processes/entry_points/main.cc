@@ -6,6 +6,7 @@
 #include <fstream>
 #include <iostream>
 #include <mutex>
+#include <system_error>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
@@ -13,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "entry_point.h"
 #include "quorate/status.h"
+#include "shortages.h"
 
 namespace quorate::entry_points {
 namespace {
@@ -86,6 +88,11 @@ Answer Run(EntryPoint& entry, const Settings& settings, const std::string& comma
     SetFault(arguments.at(0), number(1));
     return std::string();
   }
+  if (command == "lack" && arguments.at(0) == "descriptors") {
+    LackDescriptors(number(1));
+    return std::string();
+  }
+  if (command == "lack") return LackThreads(number(1) != 0) ? Answer(std::string()) : absl::InternalError("no effect");
   if (command == "strikes") return absl::StrCat(Strikes(arguments.at(0)));
   if (command == "certify") return Certify(arguments.at(0), arguments.at(1), absl::Seconds(number(2)));
   if (command == "open") return AnswerOf(entry.Open(settings));
@@ -112,13 +119,19 @@ Answer Run(EntryPoint& entry, const Settings& settings, const std::string& comma
 #ifdef QUORATE_HAS_SQL_LEDGER
   if (settings.Has("release")) kinds["member"] = kinds["cluster"] = NewRelease;
 #endif
+  if (settings.Has("descriptors")) LimitDescriptors(settings.Number("descriptors"));
   const std::unique_ptr<EntryPoint> entry = kinds.at(settings.Text("kind"))();
   for (std::string line; std::getline(std::cin, line);) {
-    std::thread([&, line] {
+    const auto run = [&, line] {
       const std::vector<std::string> words = absl::StrSplit(line, ' ');
       if (words.at(1) == "exit") Exit(words.at(0));
       Print(words.at(0), Run(*entry, settings, words.at(1), {words.begin() + 2, words.end()}));
-    }).detach();
+    };
+    try {
+      std::thread(run).detach();
+    } catch (const std::system_error&) {
+      run();  // the command that ends a shortage of threads
+    }
   }
   std::_Exit(0);  // a callback may hang
 }

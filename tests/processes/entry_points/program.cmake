@@ -1,6 +1,6 @@
 # tests/release/build_release.sh adds this program to the build of an earlier release, before that has any target. So
 # the program uses only the API of release 0.5, and its databases only that of 1.0.
-set(entry_point_sources client.cc cluster.cc faults.cc host.cc ledger.cc load.cc main.cc member.cc node.cc)
+set(entry_point_sources client.cc cluster.cc faults.cc host.cc ledger.cc load.cc main.cc member.cc node.cc shortages.cc)
 list(TRANSFORM entry_point_sources PREPEND ${CMAKE_CURRENT_LIST_DIR}/)
 add_executable(entry_point ${entry_point_sources})
 target_link_libraries(entry_point PRIVATE quorate::node quorate::service quorate::status quorate::multiraft quorate_build_flags)

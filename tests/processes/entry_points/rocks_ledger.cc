@@ -1,3 +1,5 @@
+#include <rocksdb/options.h>
+
 #include <memory>
 #include <string>
 
@@ -36,6 +38,10 @@ class RocksLedger final : public RocksDbStateMachine {
 
 }  // namespace
 
-ReplicaMachine NewRocksLedger(const std::string& database) { return std::make_unique<RocksLedger>(database); }
+ReplicaMachine NewRocksLedger(const std::string& database) {
+  rocksdb::Options options;
+  options.write_buffer_size = 1 << 20;  // so that a scenario sees flushes
+  return std::make_unique<RocksLedger>(database, options);
+}
 
 }  // namespace quorate::entry_points
