@@ -154,7 +154,6 @@ absl::Status TcpServer::Session::OpenByteStream(absl::string_view method) {
   if (server_.calls_->is_refusing()) return PortIsStopping();
   const ByteStreamFactory* const factory = server_.FindStream(method);
   if (factory == nullptr) return NotServed(method);
-  if (absl::Status full = server_.gate_.Admit(caller_.overflow.get(), method, ""); !full.ok()) return full;
   const auto bytes = std::make_shared<TcpByteStream>(TcpByteStream::Connection{
       lane_.thread.get(), caller_.stream, [frames = caller_.stream] { frames->Resume(); }, caller_.principal});
   absl::StatusOr<std::shared_ptr<ByteStreamHandler>> handler = (*factory)(bytes.get());
