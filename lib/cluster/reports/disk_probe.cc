@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/descriptor_wait.h"
 #include "base/file_errors.h"
 #include "config/options_check.h"
 #include "quorate/metadata_directory.h"
@@ -21,6 +22,7 @@ http::DiskFacts ProbeDisk(NodeId self, FileSystem* files, const std::string& pat
                        .free_bytes = known(files->FreeBytes(path)),
                        .total_bytes = known(files->TotalBytes(path))};
   if (!has_journal) disk.reserve_bytes = config::kMetadataReserveBytes;
+  const NoDescriptorWait fails_at_once;  // the metrics and the health check must go on in a shortage
   // Probe the disk by reading the directory's identity file. The journal notices a failure only when it uses the disk.
   const absl::StatusOr<std::optional<DirectoryIdentity>> read = ReadDirectoryIdentity(files, path);
   if (ErrnoOf(read.status()) == EIO) disk.status = read.status();

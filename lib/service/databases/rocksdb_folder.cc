@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/descriptor_wait.h"
 #include "base/last_copy.h"
 #include "quorate/system.h"
 #include "storage/directory_hold.h"
@@ -242,7 +243,8 @@ absl::Status InstallFolder(const std::string& checkpoint, const std::string& dir
 }
 
 absl::Status CheckFilesExist(rocksdb::DB& db) {
-  // One listing costs less than a look at each of many files.
+  // One listing costs less than a look at each of many files, but the look needs no descriptor.
+  const NoDescriptorWait fails_at_once;
   const std::vector<std::string> listed = PosixFileSystem()->List(db.GetName()).value_or(std::vector<std::string>());
   for (const std::string& name : LiveFiles(db)) {
     if (absl::StartsWith(name, "/OPTIONS") || std::ranges::binary_search(listed, name.substr(1))) continue;
