@@ -432,6 +432,17 @@ bool AcceptLoop::HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConn
   Connection connection = TakeConnection(pending);
   connection.overflow = registry_->Admit(pending->fd, pending->host, caps, now);
   const bool is_overflow = connection.overflow != nullptr;
+  if (is_overflow && &consumer == &options_.on_http2) {
+    // gRPC's part of a connection is costly, so one that would be evicted at once doesn't get that far.
+    bool is_evicted = false;
+    connection.overflow->OnEviction([&is_evicted] { is_evicted = true; });
+    registry_->Evict(now);
+    connection.overflow->OnEviction(nullptr);
+    if (is_evicted) {
+      ::close(connection.fd);
+      return false;
+    }
+  }
   live_ = registry_->size();
   ++handed_over_;
   consumer(std::move(connection));
