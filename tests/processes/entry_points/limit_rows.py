@@ -2,12 +2,13 @@
 
 import os
 import socket
+import statistics
 import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from rig import IDS, Service, each, eventually, require
+from rig import IDS, PATIENCE_S, Service, each, eventually, require
 from rows import NO_STATE_MACHINE, row
 
 IS_LONG = "QUORATE_TEST_LONG" in os.environ
@@ -20,30 +21,35 @@ OPEN_CALLS, PING = b"\x89QUORUMC\0\0\0\3\1\1\0", b"\0\0\0\1\5"
 HTTP2 = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"  # the preface, and no settings
 
 
+def stays_open(client: socket.socket, keepalive: bytes) -> bool:
+    try:
+        client.send(keepalive)
+        while client.recv(1 << 16):
+            pass
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False
+
+
 @contextmanager
 def idle_clients(ports: list[int]) -> Iterator[None]:
     """More clients than a port takes connect to each, and then do nothing. Further ones keep trying."""
     ended = threading.Event()
 
-    def is_open(client: socket.socket, keepalive: bytes) -> bool:
-        try:
-            client.send(keepalive)
-            while client.recv(1 << 16):
-                pass
-        except OSError as error:
-            return isinstance(error, BlockingIOError)
-        return False
-
     def crowd(port: int) -> None:
-        clients: dict[socket.socket, bytes] = {}
+        clients: dict[socket.socket, bytes] = {}  # with what keeps each alive
         while not ended.wait(0.1):
+            newcomers = []
             for greeting, keepalive in 8 * ((OPEN_CALLS, PING), (HTTP2, b"")):
                 with suppress(OSError):
-                    client = socket.create_connection(("127.0.0.1", port), 1)
-                    clients[client] = keepalive
-                    client.sendall(greeting)
-                    client.setblocking(False)
-            for client in [client for client, keepalive in clients.items() if not is_open(client, keepalive)]:
+                    newcomers.append(socket.create_connection(("127.0.0.1", port), PATIENCE_S))
+                    clients[newcomers[-1]] = keepalive
+                    newcomers[-1].sendall(greeting)
+            for client in newcomers:  # the next ones come when the port has dealt with these, however slow the machine
+                with suppress(OSError):
+                    client.recv(1)
+                client.setblocking(False)
+            for client in [client for client, keepalive in clients.items() if not stays_open(client, keepalive)]:
                 del clients[client]
                 client.close()
         for client in clients:
@@ -95,9 +101,10 @@ def no_descriptor_left(service: Service) -> None:
 
 
 def pass_through_shortages(service: Service, resource: str) -> None:
-    """All lack the resource at once, while segments fill and snapshots are taken. Now and then, one returns meanwhile."""
-    service.found(descriptors=DESCRIPTORS, log_bytes=1 << 18, segment_bytes=(8 if service.kind == "cluster" else 1) << 20)
-    slowest_s = 0.0
+    """All lack the resource at once, while segments fill and snapshots are taken. At times one returns meanwhile."""
+    smallest_segment = (8 if service.kind == "cluster" else 1) << 20
+    service.found(descriptors=DESCRIPTORS, log_bytes=1 << 18, segment_bytes=smallest_segment)
+    recoveries_s = []
     for turn in range(1, SHORTAGES + 1):
         returns = IDS[turn % len(IDS)] if turn % 5 == 3 else None
         if returns is not None:
@@ -112,12 +119,14 @@ def pass_through_shortages(service: Service, resource: str) -> None:
         each(lambda node: service[node].ask("lack", resource, 0).must(), short)
         ended = time.monotonic()
         eventually(f"all write after shortage {turn}", lambda short=short: service.on_all(service.write, *short))
-        slowest_s = max(slowest_s, time.monotonic() - ended)
+        recoveries_s.append(time.monotonic() - ended)
         load.result().must()
         require("event=halt " not in service.logs(), f"a replica has halted in shortage {turn}")
     service.await_recovery()
-    print(f"{service.kind}: {SHORTAGES} shortages of {resource}; all wrote again within {slowest_s:.1f} s", flush=True)
-    require(not IS_LONG or slowest_s <= RECOVERY_S, f"a process served again only after {slowest_s:.1f} s")
+    late = {turn: round(seconds, 1) for turn, seconds in enumerate(recoveries_s, 1) if seconds > RECOVERY_S}
+    print(f"{service.kind}: after {SHORTAGES} shortages of {resource}, all wrote again in a median of "
+          f"{statistics.median(recoveries_s):.2f} s, and at most {max(recoveries_s):.1f} s", flush=True)
+    require(not IS_LONG or not late, f"these shortages took too many seconds to end: {late}")
 
 
 @row()
