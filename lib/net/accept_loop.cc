@@ -11,9 +11,6 @@
 //
 // The loop refuses a connection if the port doesn't serve the client's protocol. After sending a refusal, the loop
 // drains the connection: it discards all input for a short time, or until the client disconnects.
-//
-// The loop also keeps one spare file descriptor, called the reserve. When descriptors run out, the loop uses the
-// reserve to accept and close a waiting connection, so that the client doesn't hang.
 #include "net/accept_loop.h"
 
 #include <fcntl.h>
@@ -55,7 +52,7 @@ constexpr absl::string_view kTlsRefusal("\x15\x03\x01\x00\x02\x02\x28", 7);
 
 constexpr int kAcceptsPerRound = 64;
 constexpr absl::Duration kAcceptBackoffMin = absl::Milliseconds(10);
-constexpr absl::Duration kAcceptBackoffMax = absl::Seconds(1);
+constexpr absl::Duration kAcceptBackoffMax = absl::Milliseconds(200);
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Seconds(1);
 constexpr size_t kDrainBytesMax = 64u << 10;
@@ -121,13 +118,11 @@ AcceptLoop::AcceptLoop(AcceptLoopOptions options, int listen_fd, platform::Wakeu
       overflow_max_(DescriptorBudget::OfProcess().unidentified_connections()) {
   gate_->loop = this;
   if (options_.accept == nullptr) options_.accept = platform::Accept;
-  TakeReserve();
 }
 
 AcceptLoop::~AcceptLoop() {
   Stop();
   platform::CloseWakeup(wakeup_);
-  if (reserve_fd_ >= 0) ::close(reserve_fd_);
 }
 
 absl::Status AcceptLoop::Start() {
@@ -305,18 +300,10 @@ void AcceptLoop::DropOldestOverflow() {
   pending_.erase(oldest);
 }
 
-// Handles a shortage of descriptors or memory: the loop backs off before it accepts again. If descriptors have run out,
-// the loop first rejects one queued connection, so that this client fails at once instead of timing out. Rejecting a
-// connection needs a free descriptor, so the loop briefly closes its reserve.
+// Backs off in a shortage of descriptors or memory. The connections stay in the kernel's queue, and are served if the
+// shortage passes. Closing them instead would look like a port without the TCP protocol, and start the callers' gRPC.
 void AcceptLoop::OnAcceptFailure(int error) {
   ++accept_failures_;
-  if ((error == EMFILE || error == ENFILE) && reserve_fd_ >= 0) {
-    ::close(reserve_fd_);
-    reserve_fd_ = -1;
-    const int fd = options_.accept(listen_fd_, nullptr, nullptr);
-    if (fd >= 0) ::close(fd);
-    TakeReserve();
-  }
   const absl::Duration delay = accept_backoff_.Next();
   accept_again_ = MonotonicNow() + delay;
   Log("accept_failed", absl::StrCat("event=accept_failed port=", port_, " error=\"", std::strerror(error),
@@ -516,7 +503,6 @@ void AcceptLoop::Tick(Instant now) {
   registry_->Sweep();
   registry_->Evict(now);
   live_ = registry_->size();
-  if (reserve_fd_ < 0) TakeReserve();
   if (options_.tls != nullptr) options_.tls->ReloadIfChanged();
   if (options_.on_tick != nullptr) options_.on_tick();
   if (options_.on_limit != nullptr) options_.on_limit(Problem(now));
@@ -528,10 +514,6 @@ std::optional<HealthProblem> AcceptLoop::Problem(Instant now) const {
   if (free >= 0 || errno != EMFILE) return registry_->Problem(now);
   return LimitProblem(absl::StrCat("new files, and connections to port ", port_, ","), "ulimit -n",
                       "Find what holds the process's file descriptors, or restart with a higher ulimit -n");
-}
-
-void AcceptLoop::TakeReserve() {
-  if (reserve_fd_ < 0) reserve_fd_ = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
 // Throttles each kind of line separately, so that a flood of bad connections doesn't flood the log.

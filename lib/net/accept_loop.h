@@ -3,10 +3,8 @@
 // A listening port. It accepts connections, reads their first bytes, and passes each to its protocol's handler.
 //
 // quorate doesn't use gRPC's own listener. In gRPC 1.51, that listener stops accepting permanently once accept() has
-// run out of descriptors (a bug like CVE-2023-4785). This loop backs off and recovers. It also keeps one spare
-// descriptor, so that it can refuse a client when descriptors run out, instead of leaving the client to hang. Finally,
-// the loop limits connections per address, responds to HTTP/1 on the wrong port, and lets several protocols share a
-// port.
+// run out of descriptors (a bug like CVE-2023-4785). This loop backs off and recovers. It also limits connections per
+// address, responds to HTTP/1 on the wrong port, and lets several protocols share a port.
 //
 // One thread polls the listening socket, a wake-up eventfd, and the connections that have sent nothing yet. A silent
 // connection therefore costs a descriptor, but never a thread (F-X03). On a port that serves Kafka, a silent connection
@@ -190,14 +188,12 @@ class AcceptLoop {
   void Close(Pending* pending);
   void Tick(Instant now);
   [[nodiscard]] std::optional<HealthProblem> Problem(Instant now) const;
-  void TakeReserve();
   void Log(absl::string_view kind, absl::string_view line, LogLevel level = LogLevel::kWarning);
 
   AcceptLoopOptions options_;
   const int listen_fd_;
   const platform::Wakeup wakeup_;
   const uint16_t port_;
-  int reserve_fd_ = -1;
   Instant accept_again_;
   Backoff accept_backoff_;
   Instant next_tick_;

@@ -210,14 +210,16 @@ Instant PeerDialer::CollectWork(Instant now, Work* work) {
 
 Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work) {
   if (link->next_attempt > now) return link->next_attempt;
-  const bool use_fallback = !link->declined_at.empty();
-  if (!use_fallback && !link->addresses.HasNext()) {
+  const bool was_declined = !link->declined_at.empty();
+  const bool use_fallback = was_declined && link->declined_before;
+  link->declined_before = was_declined;
+  if (!was_declined && !link->addresses.HasNext()) {
     const Instant later = BeginRound(peer, link, now, work);
     if (!link->addresses.HasNext()) return later;
   }
   const absl::Duration timeout = context_.options.connect_timeout;
   const AddressRounds::Try next =
-      use_fallback ? AddressRounds::Try{std::exchange(link->declined_at, {}), timeout} : link->addresses.Next(timeout);
+      was_declined ? AddressRounds::Try{std::exchange(link->declined_at, {}), timeout} : link->addresses.Next(timeout);
   link->stream = make_stream_({peer, link->endpoint, next.address}, use_fallback);
   link->attempt_deadline = now + next.patience;
   link->doubts_decline = use_fallback;

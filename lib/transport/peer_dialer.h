@@ -26,8 +26,9 @@
 // restarted peer dials this node and sends its hello, which shows that the peer is alive. The link to that peer then
 // skips the rest of its backoff, and reconnects within milliseconds.
 //
-// If a peer declines the preferred protocol (TCP), the dialer tries the fallback protocol (gRPC) at once, without
-// notifying the handler. But a proxy whose server is still starting declines in the same way. So once the fallback is
+// If a peer declines the preferred protocol (TCP) twice in a row, the dialer tries the fallback protocol (gRPC) at
+// once, without notifying the handler. A process that is ending declines once, and that mustn't start gRPC, which can
+// abort in a shortage. But a proxy whose server is still starting declines again and again. So once the fallback is
 // up, a second stream tries the preferred protocol again. If that works, the link reconnects.
 //
 // Reports go through a queue, so that the handler sees connects and disconnects in order.
@@ -143,8 +144,9 @@ class PeerDialer {
 
     std::shared_ptr<OutboundStream> stream;  // null while waiting
     // The address at which the peer has just declined the preferred protocol, or empty. The next attempt dials this
-    // address with the fallback protocol.
+    // address again: with the fallback protocol, if the attempt before was declined too.
     std::string declined_at;
+    bool declined_before = false;
     bool doubts_decline = false;            // `stream` uses the fallback, and no recheck has begun
     std::weak_ptr<OutboundStream> recheck;  // tries the preferred protocol while the fallback is up
     bool up = false;

@@ -1,5 +1,6 @@
 #include "transport/tcp_server.h"
 
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +15,7 @@
 #include "net/monotonic.h"
 #include "net/sniffer.h"
 #include "net/tls_context.h"
+#include "net/tls_session.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -42,6 +44,18 @@ absl::Status NotServed(absl::string_view method) {
   constexpr size_t kShownBytesMax = 200;
   return absl::UnimplementedError(
       absl::StrCat("this port doesn't serve ", absl::CHexEscape(method.substr(0, kShownBytesMax))));
+}
+
+// A client that heard nothing would take this port for one without the protocol. A new socket has room for the frame.
+void RefuseWithoutThread(const net::Connection& connection) {
+  std::string frame;
+  for (const BufferSlice& slice : EncodeRefusal(
+           MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the server has no thread for this connection"))) {
+    absl::StrAppend(&frame, slice.memory);
+  }
+  if (connection.tls != nullptr) frame = std::string(connection.tls->Encrypt({frame}).value_or(""));
+  ::send(connection.fd, frame.data(), frame.size(), MSG_NOSIGNAL);
+  ::close(connection.fd);
 }
 
 }  // namespace
@@ -323,7 +337,7 @@ void TcpServer::OnConnection(net::Connection connection) {
   if (lane.thread == nullptr) {
     auto thread = net::IoThread::Start(is_peer ? "quorate-peer" : "quorate-rpc", executors_);
     if (!thread.ok()) {
-      ::close(connection.fd);
+      RefuseWithoutThread(connection);
       return Log("connection_refused", connection.peer, thread.status().message());
     }
     lane.thread = *std::move(thread);

@@ -1,12 +1,15 @@
 // Tests a port whose limit on connections is reached. Peers, nodes and tools must still get in, over TCP and gRPC.
+#include <atomic>
 #include <future>
 #include <list>
 #include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "quorate/system.h"
 #include "quorate/tls.h"
 #include "quorate/transport_adapters.h"
 #include "support/catch.h"
@@ -119,6 +122,22 @@ TEST_CASE("A full port keeps only a few tools, and tells an idle client why it c
   RawClient idle(port.listener->port());
   REQUIRE(idle.Write("\x89QUORUMC"));
   CHECK(absl::StrContains(idle.ReadToEnd(), "limit of connections"));
+}
+
+TEST_CASE("A port without a thread says so, and serves once it gets one", "[transport]") {
+  struct Scarce final : ExecutorFactory {
+    std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+      if (lacks) throw std::system_error(std::make_error_code(std::errc::resource_unavailable_try_again));
+      return ThreadExecutorFactory()->MakeSerial(name);
+    }
+    std::atomic<bool> lacks = false;
+  } executors;
+  FullPort port(/*over_grpc=*/true, {.executors = &executors});
+  executors.lacks = true;
+  const std::unique_ptr<RpcClient> client = *NewTcpRpcClient({});
+  CHECK(absl::StrContains(port.Call(*client, kOfClient).message(), "no thread"));
+  executors.lacks = false;
+  CHECK(port.Call(*client, kOfClient) == absl::OkStatus());
 }
 
 }  // namespace

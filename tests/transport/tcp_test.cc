@@ -312,14 +312,14 @@ TEST_CASE("a peer that begins to serve just after a silent close isn't left on g
   std::atomic<int> dials{0};
   std::atomic<bool> serves{false};
   const auto hold_fallback = [&] {
-    if (++dials == 2) WaitFor([&] { return serves.load(); }, std::chrono::seconds(120));
+    if (++dials == 3) WaitFor([&] { return serves.load(); }, std::chrono::seconds(120));
   };
   Peer a(1, {.speaks = Speaks::kBoth, .before_dial = hold_fallback});
   const uint16_t port = ReservedPort();
   std::optional<Peer> b;
   b.emplace(2, PortSettings{.speaks = Speaks::kGrpc, .port = port});  // it closes the connection as a proxy would
   a.Dial(*b);
-  REQUIRE(WaitFor([&] { return dials == 2; }));
+  REQUIRE(WaitFor([&] { return dials == 3; }));  // two declines precede the fallback
   b.emplace(2, PortSettings{.speaks = Speaks::kBoth, .port = port});
   serves = true;
   REQUIRE(WaitFor([&] { return a.sink.connects == 2; }));
