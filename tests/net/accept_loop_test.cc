@@ -246,7 +246,7 @@ TEST_CASE("a name that can't be resolved", "[net]") {
   AcceptLoopOptions options;
   options.bind = {"PLAINTEXT", "no such host", 0};
   const auto loop = AcceptLoop::Create(std::move(options));
-  CHECK(ReasonOf(loop.status()) == Reason::kInvalidArgument);
+  CHECK(ReasonOf(loop.status()) == Reason::kUnreachable);
 }
 
 TEST_CASE("an empty host takes IPv4 and IPv6", "[net]") {
