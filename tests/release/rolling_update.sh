@@ -39,6 +39,8 @@ upgrade_entry_points() {
 }
 
 upgrade_entry_points 1.0.0
+"$SETUP_PYTHON" -B "$here/../processes/entry_points/mixed_clients.py" \
+  "$SETUP_BUILD"/{bin/quorate,tests/processes/entry_points/entry_point} "$old"
 if $only_last; then exit 0; fi
 provide 1.0.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../processes/operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"

@@ -20,6 +20,9 @@ entry_points_test(entry_points_limits table.py --rows clients_fill_the_ports no_
 if(TARGET quorate_sqlite)
   entry_points_test(three_releases three_releases.py)
 endif()
+entry_points_test(entry_points_clients table.py --kinds member --rows client_lacks_descriptors client_lacks_threads
+  client_short_of_descriptors client_short_of_threads members_swap_addresses failover_without_names small_thread_limit
+  first_grpc_without_threads)
 entry_points_test(entry_points_long table.py)
 quorate_label(TESTS entry_points_long LABELS long)
 

@@ -24,6 +24,16 @@ void WriteOnce(Client& client, const std::optional<std::string>& key, std::strin
   }
 }
 
+// Release 1.0 lacks CreateTcp.
+template <typename Client>
+absl::StatusOr<std::unique_ptr<Client>> CreateClient(const ProposalClientOptions& options,
+                                                     [[maybe_unused]] bool without_grpc) {
+  if constexpr (requires { Client::CreateTcp(options); }) {
+    if (without_grpc) return Client::CreateTcp(options);
+  }
+  return Client::Create(options);
+}
+
 class ClientEntry final : public EntryPoint {
  public:
   absl::Status Open(const Settings& settings) override {
@@ -31,11 +41,13 @@ class ClientEntry final : public EntryPoint {
     options.tls = settings.Tls();
     const std::vector<Voter> servers = ParseMembers(settings.Text("members")).value();
     for (const Voter& server : servers) options.servers.push_back(server.endpoints.front());
+    if (settings.Has("unary")) options.mode = ProposalMode::kUnary;
+    options.forwarding = settings.Has("forwarding");
     if (settings.Has("topic")) {
       options.topic = kTopic;
       keys_ = KeysOf(settings.Number("partitions"));
     }
-    auto client = ProposalClient::Create(options);
+    auto client = CreateClient<ProposalClient>(options, settings.Has("without_grpc"));
     if (!client.ok()) return client.status();
     client_ = *std::move(client);
     return absl::OkStatus();

@@ -19,7 +19,7 @@ class ClusterEntry final : public EntryPoint {
       const uint64_t bytes = std::exchange(options.storage.segment_bytes, FileStorageOptions().segment_bytes);
       options.configure_host = [bytes](QuorumHostOptions& host) { host.storage.segment_bytes = bytes; };
     }
-    options.address.host = "127.0.0.1";
+    options.address.host = settings.Has("address") ? settings.Text("address") : "127.0.0.1";
     options.address.port = static_cast<uint16_t>(settings.Number("port"));
     options.on_fault = [](const absl::Status&) { Pass("on_fault"); };
     options.topics = {{.name = kTopic,

@@ -20,7 +20,13 @@ class MemberEntry final : public EntryPoint {
     options.digest = [this] { return DigestOf(ledger_); };
     options.clients = RemoteClients{.query = ledger_.query};
     options.on_fault = [](const absl::Status&) { Pass("on_fault"); };
-    auto member = QuorumMember::Open(std::move(options));
+    if (settings.Has("authorize")) {
+      options.authorize = [](const MemberAccess& access) {
+        return access.principal ==
+               (access.operation == MemberAccess::Operation::kJoin ? "User:CN=member" : "User:CN=alice");
+      };
+    }
+    auto member = (settings.Has("without_grpc") ? QuorumMember::OpenTcp : QuorumMember::Open)(std::move(options));
     if (!member.ok()) return member.status();
     member_ = *std::move(member);
     member_->node()->WatchLeadership([](const Leadership&) { Pass("watcher"); });

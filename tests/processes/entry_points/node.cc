@@ -28,8 +28,12 @@ class NodeEntry final : public EntryPoint {
     node_ = *std::move(node);
     node_->AddPublisher(std::make_shared<FaultyPublisher>());
     // The default of two minutes would hide an outage.
-    producer_ = Producer::Create(node_.get(), {.delivery_timeout = kCallTimeout}).value();
-    consumer_ = Consumer::Create(node_.get(), {}).value();
+    auto producer = Producer::Create(node_.get(), {.delivery_timeout = kCallTimeout});
+    if (!producer.ok()) return producer.status();
+    producer_ = *std::move(producer);
+    auto consumer = Consumer::Create(node_.get(), {});
+    if (!consumer.ok()) return consumer.status();
+    consumer_ = *std::move(consumer);
     return node_->Start();
   }
   absl::Status Create() override {
