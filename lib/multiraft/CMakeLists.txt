@@ -7,6 +7,6 @@ quorate_room(multiraft
   SEEDED_SOURCES groups/group_port.cc links/host_links.cc log/log_cleaner.cc links/send_queue.cc
   COLD_SOURCES groups/group_catalog.cc groups/group_moves.cc groups/group_snapshots.cc groups/leader_balancer.cc
           log/log_salvage.cc quorum_host.cc budgets/sparing_files.cc health/host_health.cc groups/host_roll.cc
-          health/refill.cc groups/leader_search.cc health/checkup.cc overload/common_pause.cc health/congestion.cc
+          health/refill.cc groups/leader_search.cc health/checkup.cc health/congestion.cc
           queued_log_sink.cc health/sickness.cc
   DEPENDS quorate::member)

@@ -7,9 +7,9 @@ quorate_room(quorum
           calls/group_validator.cc tenancy/tenancy.cc repair/damaged_log.cc repair/log_healer.cc repair/repair_link.cc
           repair/scrubber.cc snapshots/snapshot_receiver.cc repair/start_repair.cc snapshots/checkpoint_layout.cc
           snapshots/checkpoint_store.cc snapshots/incoming_checkpoint.cc disk/directory_watch.cc disk/disk_room.cc
-          disk/disk_watch.cc overload/admission.cc overload/follower_wait.cc apply/applier.cc overload/shared_window.cc
+          disk/disk_watch.cc overload/admission.cc overload/pay_down.cc apply/applier.cc overload/shared_window.cc
           overload/window.cc tenancy/host_intake.cc tenancy/host_turns.cc calls/any_member.cc comparison/comparisons.cc
-          health/lag_notes.cc calls/leader_calls.cc comparison/replica_comparison.cc side_link.cc calls/voter_clocks.cc
+          overload/lag.cc calls/leader_calls.cc comparison/replica_comparison.cc side_link.cc calls/voter_clocks.cc
           membership/voter_plan.cc membership/wanted_voters.cc calls/write_session.cc calls/writes.cc calls/refusals.cc
           versions/database_settings.cc calls/write_inbox.cc health/description.cc
           versions/state_versions.cc versions/voter_programs.cc snapshots/checkpoint_offer.cc

@@ -43,7 +43,7 @@ Engine::~Engine() {
   context_.timer.reset();  // joins: what it still runs uses the strand
 }
 
-raft::CoreConfig Engine::MakeCoreConfig() const {
+raft::CoreConfig Engine::MakeCoreConfig() {
   raft::CoreConfig config;
   config.cluster_id = context_.options.cluster_id;
   config.self = context_.options.self;
@@ -72,6 +72,8 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.backup = context_.starting_state.backup;
   config.has_surviving_state = context_.starting_state.position.end > Offset(0);
   config.links_are_monitored = context_.tenancy != nullptr;
+  config.is_saturated = [this] { return calls_.admission().is_overloaded() && any_member_.lag().IsSaturated(); };
+  config.has_spare_time = [this](const ReplicaKey& voter) { return any_member_.lag().HasSpareTime(voter); };
   if (context_.tenancy != nullptr) ConfigureForHost(context_.tenancy, &config);
   return config;
 }
@@ -356,12 +358,6 @@ bool Engine::OfferLeadership(NodeId to) {
   return offered;
 }
 
-std::vector<ReplicaKey> Engine::LoadingFollowers() {
-  std::vector<ReplicaKey> loading;
-  context_.strand.RunAndWait([&] { loading = any_member_.lag_notes().Loading(); });
-  return loading;
-}
-
 void Engine::AnnounceTo(const ReplicaKey& replica) {
   context_.strand.Run([this, replica] {
     if (context_.runs()) context_.core->AnnounceTo(replica);
@@ -413,7 +409,7 @@ QuorumDescription Engine::Describe() {
     const bool is_state_outside_log = out.leader != kNoNode && snapshot_driver_.IsStateOutsideLog();
     out.problems =
         context_.problems.List(ObserveProblems({context_, out, peers_, health_, catch_up_, any_member_.roll_call(),
-                                                snapshot_schedule_, is_state_outside_log}));
+                                                any_member_.lag(), snapshot_schedule_, is_state_outside_log}));
     out.not_ready = WhatBlocks(out.problems, Blocks::kReadiness);
   });
   return out;
@@ -456,10 +452,10 @@ void Engine::Flush() {
     calls_.ExpireCalls();
     feed_.FeedSink(/*is_awaited=*/any_member_.has_writes());
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
-    calls_.admission().AfterEvents(feed_.reached());
+    calls_.admission().AfterEvents(feed_.reached(), any_member_.lag().allowed_share());
     UpdateLeadership();
     catch_up_.AfterEvents();
-    any_member_.lag_notes().SendIfDue(catch_up_, feed_.applied_end());
+    any_member_.lag().AfterEvents(catch_up_);
     health_.AfterEvents();
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());

@@ -106,6 +106,7 @@ class Engine final {
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
   AnyMember& any_member() { return any_member_; }
+  [[nodiscard]] Tenancy* tenancy() const { return context_.tenancy; }  // any thread
   // Before Start: as SnapshotSchedule::ScaleWithState.
   void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }
 
@@ -138,8 +139,6 @@ class Engine final {
   void StepDown();  // at once, if it leads
   // Begins a transfer, and returns true, if this node leads and `to` is a voter that would lead as well.
   bool OfferLeadership(NodeId to);
-  // On a leader: the replicas whose state machines may lack the state (lag_notes.h).
-  std::vector<ReplicaKey> LoadingFollowers();
   // As Core::AnnounceTo.
   void AnnounceTo(const ReplicaKey& replica);
   // As CommitSink::RevokeViews.
@@ -196,7 +195,7 @@ class Engine final {
   void OnRepairMessage(Message message);  // [any]
   TransportIdentity IdentityOf(const raft::CoreConfig& config);
   absl::Status StartCore(raft::RecoveredState recovered);
-  raft::CoreConfig MakeCoreConfig() const;
+  raft::CoreConfig MakeCoreConfig();
   [[nodiscard]] uint8_t PriorityInForce() const {
     return drained_ || bars_.any_holds() || context_.is_unsound() ? kPriorityNever : priority_;
   }

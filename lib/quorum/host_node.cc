@@ -625,6 +625,10 @@ void HostNode::BetweenCalls(Offset end, bool is_inside_batch) {
   is_inside_batch ? completions_.RunLate() : completions_.RunPosted();
 }
 
+void HostNode::Worked(Instant began, Instant ended) {
+  if (Tenancy* const host = engine_->tenancy()) host->NoteWork(ended, ended - began);
+}
+
 void HostNode::WantSnapshot() { engine_->HastenSnapshot(); }
 
 void HostNode::VersionsChanged(VersionsReport report) {

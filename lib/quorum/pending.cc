@@ -11,11 +11,7 @@
 namespace quorate::quorum {
 namespace {
 
-std::pair<Instant, uint64_t> KeyOfHeld(const ProposalWaiter& waiter) {
-  constexpr int64_t kWayBackNanos = 100'000'000;
-  const int64_t margin = std::min(kWayBackNanos, (waiter.deadline.nanos() - waiter.proposed_at.nanos()) / 10);
-  return {Instant::FromNanos(waiter.deadline.nanos() - margin), waiter.sequence};
-}
+std::pair<Instant, uint64_t> KeyOfHeld(const ProposalWaiter& waiter) { return {waiter.refuse_at, waiter.sequence}; }
 
 }  // namespace
 
@@ -45,7 +41,7 @@ absl::Status PendingProposals::Add(ProposalWaiterPtr waiter, size_t bytes_max) {
   return absl::OkStatus();
 }
 
-std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max, size_t records_max) {
+std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max, size_t records_max, Fits fits) {
   records_max = std::min<size_t>(records_max, limits::kBatchRecordsMax);
   std::vector<ProposalWaiterPtr> taken;
   if (queued_bytes_ <= bytes_max) taken.reserve(std::min(queued_.size(), records_max));
@@ -58,7 +54,8 @@ std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max, si
       queued_.pop_front();
       continue;
     }
-    if (!taken.empty() && (bytes + next.bytes > bytes_max || records + next.record_count > records_max)) {
+    if (!taken.empty() && (bytes + next.bytes > bytes_max || records + next.record_count > records_max ||
+                           !fits(next, records + next.record_count, bytes + next.bytes))) {
       break;
     }
     // All records of a batch get a prefix if one of them has one.
@@ -76,19 +73,20 @@ std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max, si
   return taken;
 }
 
-void PendingProposals::HoldQueued() {
+void PendingProposals::HoldQueued(absl::FunctionRef<Instant(const ProposalWaiter&)> refuse_at) {
   for (auto at = queued_.rbegin(); at != queued_.rend() && (*at)->sequence > held_through_; ++at) {
+    (*at)->refuse_at = refuse_at(**at);
     if (!(*at)->left) held_.emplace(KeyOfHeld(**at), *at);
   }
   held_through_ = last_sequence_;
 }
 
-Instant PendingProposals::NextHeldDeadline() const {
+Instant PendingProposals::NextRefusal() const {
   return held_.empty() ? Instant::Infinite() : held_.begin()->first.first;
 }
 
-void PendingProposals::RefuseHeld(Instant until, size_t most, const absl::Status& why) {
-  for (; most > 0 && has_held() && NextHeldDeadline() <= until; --most) {
+void PendingProposals::RefuseHeld(Instant now, size_t most, const absl::Status& why) {
+  for (; most > 0 && has_held() && NextRefusal() <= now; --most) {
     const ProposalWaiterPtr waiter = held_.begin()->second;
     by_deadline_.erase({waiter->deadline, waiter->sequence});
     LeaveQueue(*waiter);

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "quorate/environment.h"
 #include "quorate/quorum_node.h"
@@ -37,6 +38,7 @@ struct ProposalWaiter {
   size_t bytes = 0;  // of the records
   Instant proposed_at;
   Instant deadline;
+  Instant refuse_at;               // if it is still held then
   uint64_t sequence = 0;           // tells waiters with the same deadline apart
   Offset base_offset = kNoOffset;  // promised while queued, real once appended
   bool offset_promised = false;
@@ -73,15 +75,25 @@ class PendingProposals {
   [[nodiscard]] size_t queued_bytes() const { return queued_bytes_; }
   [[nodiscard]] int64_t queued_records() const { return queued_records_; }
 
+  // Whether a proposal may end a batch of so many records and bytes.
+  using Fits = absl::FunctionRef<bool(const ProposalWaiter&, size_t records, size_t bytes)>;
   // Takes queued proposals from the front, at least one, as many as fit into the limits and one batch.
-  std::vector<ProposalWaiterPtr> TakeQueued(size_t bytes_max, size_t records_max = SIZE_MAX);
-  // For admission.h. A held proposal's deadline is a little early, so that its refusal reaches a remote caller in time.
-  void HoldQueued();
+  std::vector<ProposalWaiterPtr> TakeQueued(size_t bytes_max, size_t records_max, Fits fits);
+  std::vector<ProposalWaiterPtr> TakeQueued(size_t bytes_max) {
+    return TakeQueued(bytes_max, SIZE_MAX, [](const ProposalWaiter&, size_t, size_t) { return true; });
+  }
+  // For admission.h, which says when each is to be refused.
+  void HoldQueued(absl::FunctionRef<Instant(const ProposalWaiter&)> refuse_at);
+  // The next HoldQueued asks for each time again.
+  void ReleaseHeld() {
+    held_.clear();
+    held_through_ = 0;
+  }
   [[nodiscard]] bool has_held() const { return !held_.empty(); }
-  [[nodiscard]] Instant queued_since() const { return queued_.front()->proposed_at; }
-  [[nodiscard]] Instant NextHeldDeadline() const;
-  // Fails at most `most` of those whose deadline is no later than `until`.
-  void RefuseHeld(Instant until, size_t most, const absl::Status& why);
+  [[nodiscard]] const ProposalWaiter& first_queued() const { return *queued_.front(); }
+  [[nodiscard]] Instant NextRefusal() const;
+  // Fails at most `most` of those that are due.
+  void RefuseHeld(Instant now, size_t most, const absl::Status& why);
   // It is in the log now.
   void AddAppended(ProposalWaiterPtr waiter);
   // It isn't, and won't be.

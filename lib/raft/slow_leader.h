@@ -7,11 +7,12 @@
 // balance, and other time is deducted. It hands over when the balance reaches its patience. A stall of the process
 // counts as one comparison, so a hiccup deposes nobody.
 //
-// The successor must have been ready at every comparison since the balance was zero. Under equal overload, each voter
-// reports that it is busy (candidacy.h), at half the lag that makes a leader slow. So the leader stays.
+// A state machine is slow while it lags or is saturated. The successor must have been ready at every comparison since
+// the balance was zero: it isn't busy (candidacy.h), and has spare time. Under equal overload none has, so the leader
+// stays.
 //
 // Leading may itself be what makes a replica slow, for example through the callbacks of its proposals. Every successor
-// then hands over too. The patience therefore grows with each attempt, and outlasts the leadership.
+// then hands over too. The patience therefore grows with each attempt, unless the successors have led for much longer.
 #ifndef QUORATE_RAFT_SLOW_LEADER_H_
 #define QUORATE_RAFT_SLOW_LEADER_H_
 
@@ -37,8 +38,8 @@ class SlowLeader {
  private:
   [[nodiscard]] std::optional<SlowPart> FindSlowPart(const Leader& role) const;
   [[nodiscard]] bool IsReady(const Leader& role, const ReplicaKey& voter, std::optional<SlowPart> slow) const;
-  [[nodiscard]] absl::Duration SlowLag() const;
-  [[nodiscard]] absl::Duration Patience() const;
+  [[nodiscard]] bool Lags() const;
+  void BeginEpoch();
 
   const CoreState& state_;
   Candidacy& candidacy_;
@@ -49,6 +50,8 @@ class SlowLeader {
   absl::Duration balance_;
   std::vector<ReplicaKey> faster_voters_;
   int attempts_ = 0;
+  int futile_attempts_ = 0;  // since the last one that has helped
+  Epoch attempted_in_;
   Instant attempted_at_;
 };
 

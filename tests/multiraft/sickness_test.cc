@@ -10,7 +10,6 @@
 
 #include "absl/strings/match.h"
 #include "multiraft/health/congestion.h"
-#include "multiraft/overload/common_pause.h"
 #include "multiraft/queued_log_sink.h"
 #include "support/catch.h"
 
@@ -46,36 +45,6 @@ TEST_CASE("M-171: a slow host is sick only beside two faster ones", "[multiraft]
   host.peers = std::vector<Witness>(2);
   CHECK(host.Live(1) == Condition::kWell);
   CHECK(host.Live(1) == Condition::kSick);
-}
-
-TEST_CASE("M-175: a host pauses only in an overload that it shares with a similar host", "[multiraft][sick]") {
-  const Vitals strained{.backlog = absl::Milliseconds(900), .is_overloaded = true};
-  Vitals own = strained;
-  Witness peer{.vitals = strained, .host = NodeId(2)};
-  CommonPause pause(absl::Milliseconds(100));
-  const auto pauses_within = [&](int seconds) {
-    for (int beat = 0; beat < seconds * 10; ++beat) {
-      if (pause.Beat(own, {peer})) return true;
-    }
-    return false;
-  };
-  SECTION("it alone is slow") { peer.vitals = {}; }
-  SECTION("the peer alone is slow") { own = {}; }
-  SECTION("the peer is far behind") { peer.vitals.backlog = absl::Seconds(3); }
-  SECTION("the peer is sick") { peer.vitals.condition = Condition::kSick; }
-  SECTION("both are slow, and keep up") { own.is_overloaded = peer.vitals.is_overloaded = false; }
-  CHECK_FALSE(pauses_within(60));
-  CHECK(pause.shared_lag() == absl::ZeroDuration());
-  own = peer.vitals = strained;
-  CHECK(pauses_within(5));
-  CHECK(pause.shared_lag() == strained.backlog);
-  own.oldest_work = absl::Seconds(2);
-  CHECK(pause.Beat(own, {peer}));
-  CHECK(pause.shared_lag() == own.oldest_work);
-  own = {};
-  CHECK(pause.Beat(own, {peer}));
-  peer.vitals = {};
-  CHECK_FALSE(pauses_within(60));
 }
 
 TEST_CASE("M-170: a pulse of release 0.5 reports no backlog", "[multiraft][sick]") {

@@ -172,8 +172,7 @@ TEST_CASE("M-73: the window opens within a few rounds on a long link, or for a s
   Window window(1);
   Instant now;
   for (int i = 0; i < 9; ++i) {
-    window.NoteTimeout(now, absl::Seconds(5));
-    const Workload limit = window.Limit(/*fits_timeouts=*/true);
+    const Workload limit = window.Limit();
     const int64_t records = i == 0 ? 1 : std::min({limit.records, limit.bytes / 1000, int64_t{1000}});
     Window::Trip trip = window.Append(now, {records, 1000 * records});
     window.Commit(is_link ? now + round : now, trip);
@@ -184,13 +183,13 @@ TEST_CASE("M-73: the window opens within a few rounds on a long link, or for a s
 }
 
 TEST_CASE("M-175: the batches of stuck groups leave a host's window to the others", "[quorum][applying]") {
-  SharedWindow window([] {});
+  SharedWindow window(/*apply_threads=*/1, [] {});
   const Instant start;
-  SharedWindow::Ticket stuck = window.Append(start, {1000, 1000}, absl::Seconds(5));
+  SharedWindow::Ticket stuck = window.Append(start, {1000, 1000});
   CHECK_FALSE(window.Measure(start).room().is_positive());
   const Instant later = start + absl::Milliseconds(300);
   CHECK(window.Measure(later).room().is_positive());
-  window.Append(later, {1, 1}, absl::Seconds(5));
+  window.Append(later, {1, 1});
   window.Commit(later, stuck);
   window.Finish(later, stuck);
   CHECK(window.Measure(later).open.records == 1);

@@ -1,11 +1,12 @@
 // Tests three members whose state machines take virtual time, under loads that are uneven in one way each (M-73).
 #include <algorithm>
 #include <array>
-#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "quorate/status.h"
 #include "quorum/quorum_cluster.h"
@@ -47,24 +48,30 @@ struct TimedTrio {
   static constexpr std::array kIds = {1, 2, 3};
 
   explicit TimedTrio(absl::Duration per_record) {
-    cluster.adjust_dependencies = [this](QuorumCluster::Member&, QuorumDependencies& dependencies) {
-      dependencies.executors = &threads.emplace_back(&cluster, dependencies.executors);
+    cluster.adjust_dependencies = [this](QuorumCluster::Member& member, QuorumDependencies& dependencies) {
+      dependencies.executors =
+          &threads.try_emplace(member.key.id.value(), &cluster, dependencies.executors).first->second;
     };
     cluster.StartAll();
     leader = cluster.AwaitLeader();
     for (const int id : kIds) NodeOf(id).Write({.records = {"1"}}, nullptr);
     RunFor(absl::Seconds(6));
-    for (const int id : kIds) {
-      ThreadOf(id).SlowDown(per_record);
-      cluster.At(id).machine->on_apply = [this, id](size_t count) { ThreadOf(id).Spend(cost(count)); };
-    }
+    for (const int id : kIds) Time(id, per_record);
   }
   ~TimedTrio() {
-    for (TimedThreads& each : threads) each.Recover();
+    for (auto& [id, each] : threads) each.Recover();
   }
 
+  void Time(int id, absl::Duration per_record) {
+    ThreadOf(id).SlowDown(per_record);
+    cluster.At(id).machine->on_apply = [this, id](size_t count) { ThreadOf(id).Spend(cost(count)); };
+  }
+  void Start(int id, absl::Duration per_record) {
+    REQUIRE(cluster.Start(id).ok());
+    Time(id, per_record);
+  }
   QuorumNode& NodeOf(int id) { return *cluster.At(id).node; }
-  TimedThreads& ThreadOf(int id) { return threads[static_cast<size_t>(id) - 1]; }
+  TimedThreads& ThreadOf(int id) { return threads.at(id); }
   void RunFor(absl::Duration span) { cluster.executor().RunFor(span); }
   void Write(int id) { NodeOf(id).Write({.records = {"1"}}, writes.Next()); }
   void WriteEverywhere(absl::Duration every, absl::Duration span) {
@@ -77,15 +84,15 @@ struct TimedTrio {
       end(barrier);
     });
   }
-  bool ReportsOverload() {
-    return std::ranges::count(NodeOf(leader).Describe().problems, std::string("overloaded"), &HealthProblem::kind) > 0;
+  bool LeaderReports(const std::string& kind) {
+    return std::ranges::count(NodeOf(leader).Describe().problems, kind, &HealthProblem::kind) > 0;
   }
 
   CallEnds writes;
   CallEnds others;
   std::function<size_t(size_t)> cost = std::identity();  // of a call with so many records
   int leader = 0;
-  std::deque<TimedThreads> threads;
+  std::map<int, TimedThreads> threads;
   QuorumCluster cluster{3};  // is last, because its nodes end their calls
 };
 
@@ -133,7 +140,7 @@ TEST_CASE("M-73: an overloaded leader lets its followers catch up after all have
   trio.ThreadOf(trio.leader).SlowDown(absl::Milliseconds(40));
   trio.WriteEverywhere(absl::Milliseconds(20), absl::Seconds(8));
   for (const int id : TimedTrio::kIds) trio.ThreadOf(id).SlowDown(absl::Milliseconds(40));
-  trio.WriteEverywhere(absl::Milliseconds(20), absl::Seconds(15));
+  trio.WriteEverywhere(absl::Milliseconds(20), absl::Seconds(35));  // the lag is over 5 s
   trio.writes = {};
   trio.WriteEverywhere(absl::Milliseconds(20), absl::Seconds(5));
   CHECK(trio.writes.unknown == 0);
@@ -144,6 +151,77 @@ TEST_CASE("M-73: an overloaded leader leaves a much slower follower behind", "[q
   trio.ThreadOf(trio.leader % 3 + 1).SlowDown(absl::Milliseconds(400));
   for (int write = 0; write < 1000; ++write, trio.RunFor(absl::Milliseconds(20))) trio.Write(trio.leader);
   CHECK(trio.writes.succeeded >= 500 * 8 / 10);
+}
+
+TEST_CASE("M-73: a patient caller doesn't make an overload by hasty ones end as unknown", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(20));
+  for (int write = 0; write < 15 * 58; ++write, trio.RunFor(absl::Milliseconds(17))) {
+    if (write % 58 == 0) trio.NodeOf(trio.leader).Write({.records = {"1"}}, trio.others.Next());
+    trio.NodeOf(trio.leader).Write({.records = {"1"}, .timeout = absl::Milliseconds(500)}, trio.writes.Next());
+  }
+  CHECK(trio.writes.succeeded >= 750 * 3 / 4);
+  CHECK(trio.writes.unknown < 870 / 20);
+  CHECK(trio.others.succeeded == 15);
+}
+
+TEST_CASE("M-73: one slow record fails no hasty call that can wait for it", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(2));
+  int calls = 0;
+  trio.cost = [&calls](size_t records) { return ++calls / 3 == 50 ? 150 + records : records; };
+  for (int write = 0; write < 200; ++write, trio.RunFor(absl::Milliseconds(10)))
+    trio.NodeOf(trio.leader).Propose({.records = {"1"}, .timeout = absl::Milliseconds(500)}, trio.writes.Next());
+  CHECK(trio.writes.succeeded == 200);
+}
+
+TEST_CASE("M-74: a member that restarts under load pays its lag down before it is ready", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(40));
+  const int id = trio.leader % 3 + 1;
+  const auto write_for = [&](int seconds) {
+    for (int write = 0; write < 25 * seconds; ++write, trio.RunFor(absl::Milliseconds(40))) trio.Write(trio.leader);
+  };
+  write_for(7);
+  trio.ThreadOf(id).Recover();
+  trio.cluster.Crash(id);
+  trio.Start(id, absl::Milliseconds(40));
+  write_for(10);
+  CHECK_FALSE(trio.NodeOf(id).Describe().not_ready.empty());
+  CHECK(trio.LeaderReports("voter_behind"));
+  write_for(30);
+  CHECK(trio.NodeOf(id).Describe().problems.empty());
+  CHECK_FALSE(trio.LeaderReports("voter_behind"));
+  trio.NodeOf(id).ReadBarrier(absl::Seconds(3), trio.others.Next());
+  write_for(3);
+  CHECK(trio.others.succeeded == 1);
+  CHECK(trio.writes.succeeded >= 50 * 25 * 3 / 4);
+}
+
+TEST_CASE("M-74: a move to new members under load ends only when they have caught up", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(40));
+  const absl::Duration every = absl::Milliseconds(41);
+  trio.WriteEverywhere(every, absl::Seconds(8));
+  std::vector<Voter> voters;
+  while (voters.size() < 3) {
+    const int id = trio.cluster.AddMember();
+    trio.Start(id, absl::Milliseconds(40));
+    voters.push_back({trio.cluster.At(id).key, {trio.cluster.At(id).endpoint}});
+  }
+  trio.NodeOf(1).SetVoters(
+      voters, {.timeout = absl::Seconds(10 + 6 * 8)},
+      [end = trio.others.Next()](const absl::Status& moved) { end(moved.ok() ? absl::StatusOr<int>(0) : moved); });
+  for (; trio.others.open > 0; trio.RunFor(every)) trio.Write(trio.leader);
+  REQUIRE(trio.others.succeeded == 1);
+  CallEnds next;
+  trio.NodeOf(4).ReadBarrier(absl::Seconds(3), next.Next());
+  trio.RunFor(absl::Seconds(4));
+  CHECK(next.succeeded == 1);
+}
+
+TEST_CASE("M-72: a slow leader hands over although hasty callers keep its lag short", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(5));
+  trio.ThreadOf(trio.leader).SlowDown(absl::Milliseconds(40));
+  for (int write = 0; write < 300; ++write, trio.RunFor(absl::Milliseconds(20)))
+    trio.NodeOf(trio.leader).Write({.records = {"1"}, .timeout = absl::Milliseconds(500)}, trio.writes.Next());
+  CHECK(trio.cluster.Leader() != trio.leader);
 }
 
 TEST_CASE("M-73: an overloaded quorum serves on after an election", "[quorum][overload]") {
@@ -187,10 +265,10 @@ TEST_CASE("M-161: too many reads are refused, and hold up neither writes nor the
     trio.Query();
     if (read % 40 == 0) trio.NodeOf(trio.leader).Write({{"1"}, {}, absl::Seconds(1)}, trio.writes.Next());
   }
-  CHECK(trio.ReportsOverload());
+  CHECK(trio.LeaderReports("overloaded"));
   CHECK(trio.others.succeeded >= capacity * 8 / 10);
   trio.RunFor(absl::Seconds(5));
-  CHECK_FALSE(trio.ReportsOverload());
+  CHECK_FALSE(trio.LeaderReports("overloaded"));
   CHECK(trio.others.open == 0);
   CHECK(trio.writes.open + trio.writes.refused + trio.writes.unknown == 0);
   CHECK(trio.NodeOf(trio.leader).Describe().epoch == epoch);

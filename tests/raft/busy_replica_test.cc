@@ -189,6 +189,20 @@ TEST_CASE("M-72: a slow leader hands over to a ready voter, and waits longer the
   }
 }
 
+TEST_CASE("M-72: a hand-over that has helped resets the patience") {
+  BackloggedCluster c;
+  const int leader = c.Leader();
+  for (int turn = 0; turn < 3; ++turn) {
+    CHECK(LeadWhileSlow(c, {leader}, absl::Seconds(20)) < absl::Seconds(5));
+    c.RunFor(absl::Seconds(8));
+    const int successor = c.Leader();
+    c.Do(leader, [](Core& core, Instant) { core.NoteApplied(core.high_watermark()); });
+    c.Transfer(successor, leader);
+    REQUIRE(c.Elects(leader, absl::Seconds(1)));
+    c.RunFor(absl::Milliseconds(300));
+  }
+}
+
 TEST_CASE("M-72: a ready voter stays the successor when the leader records its directory", "[unmonitored]") {
   CoreCluster c({});
   for (const int id : {1, 2, 3}) {

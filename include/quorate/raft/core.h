@@ -101,6 +101,11 @@ struct CoreConfig {
   // How long committed records wait for threads that this replica shares with others, while the same overload holds up
   // its peers. That part of its lag doesn't make a leader slow. Null: none.
   std::function<absl::Duration()> shared_lag = {};
+  // Whether this leader refuses proposals while its state machine hardly rests. It is then slow even without a lag, but
+  // only beside a voter with spare time. Null: never.
+  std::function<bool()> is_saturated = {};
+  // Whether that voter's state machine rests for most of the time. Null or nullopt: only its busy bit counts.
+  std::function<std::optional<bool>(const ReplicaKey&)> has_spare_time = {};
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.

@@ -83,7 +83,7 @@ class HostBudget final : public quorum::HostResources {
   HostDisk disk_;
   LogCleaner cleaner_;
   LogShortener shortener_;
-  quorum::SharedWindow window_{[this] { appends_.Offer(); }};
+  quorum::SharedWindow window_{options_.apply_threads, [this] { appends_.Offer(); }};
   quorum::ReaderPool readers_{options_.storage.executors, quorum::kReadersOfHostMax};
 
   Turns records_;

@@ -65,7 +65,8 @@ void GroupMoves::OnApplied(const TransportIdentity& replica, Offset end) {
 bool GroupMoves::Serves(const Move& move, const QuorumDescription& group, const ReplicaStatus& replica) const {
   const NodeId host = replica.key.id;
   if (host == group.self.id) return group.applied_end >= move.goal;
-  if (ports_.links->SessionWith(host) == HostLinks::kDown) return false;
+  if (ports_.links->SessionWith(host) == HostLinks::kDown || std::ranges::count(move.behind, replica.key) > 0)
+    return false;
   const auto found = move.answers.find(host);
   // A host of release 0.4 neither answers nor sends pulses.
   if (found == move.answers.end()) return !ports_.links->HeedsPulses(host) && replica.log_end >= move.goal;
@@ -131,6 +132,10 @@ void GroupMoves::Step(uint64_t id) {
   // A new leader's high watermark can be far too low, so the goal follows it until the leader is ready.
   if (!move.is_goal_fixed) move.goal = group->high_watermark;
   move.is_goal_fixed |= group->not_ready.empty();
+  port->WithEngine([&](quorum::Engine& engine) {
+    if (move.to != kNoNode) engine.any_member().lag().ExpectNewcomer(move.to);
+    move.behind = engine.any_member().lag().Behind();
+  });
 
   const absl::StatusOr<std::optional<VoterChange>> change = NextChange(move, *group);
   if (change.ok() && !change->has_value()) return Finish(id, absl::OkStatus());

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "multiraft/groups/group_port.h"
 #include "quorate/quorum_node.h"
@@ -37,6 +38,7 @@ class GroupMoves {
     bool is_goal_fixed = false;
     bool has_target = false;                // `to` voted before the last change
     std::map<NodeId, Answer> answers = {};  // since the last change
+    std::vector<ReplicaKey> behind = {};    // at this step
   };
 
   // `executor` drops tasks once it has stopped.

@@ -295,6 +295,8 @@ void GroupPort::Update(const Report& report) {
   if (report.removed && !before.removed) ports_.on_removed(group_, identity_.self.directory, report.displaced);
 }
 
+void GroupPort::NoteWork(Instant now, absl::Duration work) { ports_.budget->window().NoteWork(now, work, leads()); }
+
 bool GroupPort::is_crowded() const {
   constexpr int64_t kCrowd = 16;
   return ports_.committing.load(std::memory_order_relaxed) >= kCrowd || QUORATE_BUGGIFY("crowded-host");

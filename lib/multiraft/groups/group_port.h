@@ -108,6 +108,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] QuorumOwner owner() const override { return ports_.owner; }
   [[nodiscard]] quorum::Assurances assurances() const override { return assurances_; }
   void Update(const Report& report) override;
+  void NoteWork(Instant now, absl::Duration work) override;
   absl::Status AdmitProposal(size_t bytes, size_t pending) override;
   [[nodiscard]] bool is_short_of_memory() const override { return ports_.memory->is_short(); }
   [[nodiscard]] absl::Duration time_lost() const override { return ports_.pace->lost(); }

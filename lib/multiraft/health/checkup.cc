@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
 #include "multiraft/budgets/host_budget.h"
-#include "raft/apply_backlog.h"
 
 namespace quorate::multiraft {
 
@@ -19,19 +18,8 @@ Vitals Checkup::Beat(int64_t upkeep_beats) {
   sickness_.Beat({.write = write_wait_.beats() * beat_, .task = task_wait, .last_write = last_write_beats_ * beat_},
                  peers, [this] { return LeadsReplaceably(); });
   Vitals vitals = sickness_.vitals();
-  quorum::SharedWindow& window = parts_.ports->budget->window();
-  vitals.backlog =
-      pause_.MeasureBacklog(parts_.ports->unapplied, parts_.ports->applied.exchange(0), apply_wait_.beats() > 0);
-  vitals.is_overloaded = window.TakeOverload();
-  window.SetPaused(pause_.Beat(vitals, peers));
-  // A witness has a recent peak, and this needs the present wait.
-  const auto has_queue = [](const PeerHostStatus& peer) { return peer.up && peer.oldest_work > absl::ZeroDuration(); };
-  // The other groups' work slows the catching up, so a larger backlog would grow from pause to pause.
-  const auto is_far_behind = [](const Vitals& host) { return host.backlog >= 2 * raft::kBusyLag; };
-  window.SetThreadsAreFree(window.is_paused() && vitals.oldest_work == absl::ZeroDuration() && !is_far_behind(vitals) &&
-                           std::ranges::none_of(peers, is_far_behind, &Witness::vitals) &&
-                           std::ranges::none_of(parts_.links->Describe(), has_queue));
-  window.SetSharedLag(pause_.shared_lag());
+  vitals.backlog = backlog_.Beat(parts_.ports->unapplied, parts_.ports->applied.exchange(0), apply_wait_.beats() > 0);
+  vitals.is_overloaded = parts_.ports->budget->window().TakeOverload();
   vitals.lacks_disk = parts_.ports->budget->LacksDisk();
   parts_.ports->budget->NotePeers(peers);
   congestion_.Beat(vitals, peers);

@@ -221,7 +221,9 @@ absl::Status Applier::CallApply(absl::Span<const CommittedRecord> records) {
                             records.back().offset.value());
       },
       [&] { return *parts_.abandoned ? absl::OkStatus() : parts_.machine->Apply(records); });
-  call_size_.NoteCall(records.size(), parts_.clock->Now() - began);
+  const Instant ended = parts_.clock->Now();
+  call_size_.NoteCall(records.size(), ended - began);
+  parts_.owner->Worked(began, ended);
   if (applied.ok()) return applied;
   return MakeError(Reason::kHalted, Outcome::kUnknown,
                    absl::StrCat(applied.message(),
@@ -232,7 +234,9 @@ absl::Status Applier::CallApply(absl::Span<const CommittedRecord> records) {
 absl::Status Applier::Commit(bool has_records) {
   const Instant began = parts_.clock->Now();
   absl::Status status = parts_.database->Commit(applied_, append_time_ms_, has_records, sessions_);
-  call_size_.NoteCommit(parts_.clock->Now() - began);
+  const Instant ended = parts_.clock->Now();
+  call_size_.NoteCommit(ended - began);
+  parts_.owner->Worked(began, ended);
   if (note_budget_.Spend(parts_.database->note_bytes(), parts_.database->snapshot_end(), applied_.end, sessions_,
                          began)) {
     parts_.owner->WantSnapshot();

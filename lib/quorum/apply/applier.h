@@ -41,6 +41,8 @@ class Applier {
     virtual void Progressed() = 0;
     // The records below `end` are applied, and more follow at once. Inside a batch, the state may show half a proposal.
     virtual void BetweenCalls(Offset end, bool is_inside_batch) = 0;
+    // A call of Apply or Commit has just ended.
+    virtual void Worked(Instant began, Instant ended) = 0;
     virtual void SessionsAreUsed() = 0;
     // So many records of this leader's batch that ends at `end` don't reach the state machine, such as repetitions.
     virtual void SkipsRecords(Offset end, int64_t records) = 0;

@@ -1,6 +1,7 @@
 #include "quorum/apply/catch_up.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 
@@ -17,10 +18,26 @@ bool CatchUp::HasReachedGoal() {
   if (core.role() == ReplicaRole::kLeader) return applied > core.epoch_start();
   const Offset committed = core.backlog().committed;
   if (core.role() != ReplicaRole::kFollower || committed <= Offset(0)) return false;
+  if (!goal_.has_value()) goal_set_at_ = context_.Now();
   goal_ = std::min(goal_.value_or(committed), committed);
   // A new leader's high watermark can be far too low, for example after all members have restarted. But everything that
   // earlier leaders committed precedes its first record.
   return applied >= std::max(*goal_, core.log_start().end) && core.EpochAt(applied - 1) == core.epoch();
+}
+
+// A follower doesn't know its leader's own lag, which is usually within the window of a second. Where records are so
+// slow that it is longer, the rounds stop getting shorter.
+bool CatchUp::HasClosedGap() {
+  constexpr absl::Duration kCaughtUpRound = absl::Seconds(2);
+  const raft::Core& core = *context_.core;
+  if (core.role() == ReplicaRole::kLeader || !goal_.has_value()) return true;
+  const Offset committed = std::max(core.backlog().committed, core.high_watermark());
+  if (feed_.reached() < std::min(*goal_, committed)) return false;
+  const Instant now = context_.Now();
+  const absl::Duration round = now - std::exchange(goal_set_at_, now);
+  const bool has_settled = round >= std::exchange(last_round_, round) && round < kApplyLagMax;
+  goal_ = committed;
+  return feed_.reached() >= committed || round <= kCaughtUpRound || has_settled;
 }
 
 void CatchUp::MeasureLag() {

@@ -1,7 +1,8 @@
 // File: quorum/apply/catch_up.h
 //
 // Decides whether the state machine has applied what was committed when this member last started or installed a
-// snapshot (M-120). The goal is fixed once, so a member that merely lags stays caught up. That lag is measured too.
+// snapshot, and has then worked off what was committed meanwhile (M-120). A member that lags later stays ready. That
+// lag is measured too.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_APPLY_CATCH_UP_H_
@@ -16,35 +17,46 @@
 
 namespace quorate::quorum {
 
+// A call with the default timeout fails on a member whose state machine lags by more.
+inline constexpr absl::Duration kApplyLagMax = absl::Seconds(5);
+
 class CatchUp {
  public:
   CatchUp(const EngineContext& context, const CommitFeed& feed) : context_(context), feed_(feed) {}
 
   void AfterEvents() {
-    if (!is_done_) is_done_ = HasReachedGoal();
-    if (is_done_) MeasureLag();
+    if (!has_state_) has_state_ = HasReachedGoal();
+    if (has_state_ && !is_done_) is_done_ = HasClosedGap();
+    if (has_state_) MeasureLag();
   }
   // The applied state is being replaced.
   void BeginAgain() {
-    is_done_ = false;
+    has_state_ = is_done_ = false;
+    last_round_ = absl::InfiniteDuration();
     goal_.reset();
     backlog_ = {};
     round_end_ = {};
   }
+  [[nodiscard]] bool has_state() const { return has_state_ && !NeedsSnapshot(); }
+  [[nodiscard]] bool is_done() const { return is_done_; }
   // What the member still has to do; empty if it has caught up.
   [[nodiscard]] std::string Describe() const;
-  // How long committed records wait to be applied; zero until the member has caught up.
+  // How long committed records wait to be applied; zero until the member has the state.
   [[nodiscard]] absl::Duration Lag() const { return backlog_.Lag(context_.Now()); }
 
  private:
   void MeasureLag();
   bool HasReachedGoal();
+  bool HasClosedGap();
   [[nodiscard]] bool NeedsSnapshot() const;
 
   const EngineContext& context_;
   const CommitFeed& feed_;
+  bool has_state_ = false;
   bool is_done_ = false;
   std::optional<Offset> goal_;
+  Instant goal_set_at_;
+  absl::Duration last_round_ = absl::InfiniteDuration();  // the time for the goal before
   raft::ApplyBacklog backlog_;
   Offset round_end_;  // of `backlog_`, so that only the start of a round reads the clock
 };

@@ -116,7 +116,7 @@ void AnyMember::OnSideMessage(const Message& message) {
     case SideTopic::kRoll:
       return roll_call_.Receive(*side);
     case SideTopic::kLag:
-      return lag_notes_.Receive(*side);
+      return lag_.Receive(*side);
     case SideTopic::kCalls:
       return side->is_answer ? caller_.Receive(*side) : desk_.Receive(*side);
     case SideTopic::kClock:

@@ -55,7 +55,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   void OnTime(Instant now);
   RecordTimer& record_timer() { return record_timer_; }
   RollCall& roll_call() { return roll_call_; }
-  LagNotes& lag_notes() { return lag_notes_; }
+  Lag& lag() { return lag_; }
   void SetHistory(HistoryId history) { link_.SetHistory(history); }
   void FailAll(const absl::Status& why);
   [[nodiscard]] bool has_writes() const { return !writes_.empty(); }
@@ -86,8 +86,8 @@ class AnyMember final : private PeerLinks::SideHandler {
   RollCall roll_call_{context_, peers_, link_};
   VoterClocks clocks_{context_, link_, roll_call_.roll()};
   RecordTimer record_timer_{context_, calls_, clocks_};
-  LagNotes lag_notes_{context_, link_, roll_call_};
-  WantedVoters wanted_voters_{context_, calls_, lag_notes_};
+  Lag lag_{context_, feed_, link_, roll_call_};
+  WantedVoters wanted_voters_{context_, calls_, lag_};
   LeaderDesk desk_;
   LeaderCaller caller_{context_, link_, calls_, desk_};
   WriteInbox inbox_;

@@ -276,7 +276,6 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_activ
     waiter->deadline = waiter->proposed_at + proposal.timeout;
     waiter->epoch = context_.core->epoch();
     waiter->opens_session = waiter->in_session && proposal.id->opens_session();
-    admission_.NoteTimeout(waiter->proposed_at, proposal.timeout);
     refusal = proposals_.Add(waiter, context_.options.pending_bytes_max);
   }
   if (!refusal.ok()) waiter->Complete(refusal);
@@ -397,10 +396,7 @@ absl::Status Calls::AppendNamedVersion(const std::vector<ProposalWaiterPtr>& pro
 bool Calls::AppendProposals() {
   if (!IsBatchDue()) return false;
 
-  const Workload room = admission_.room();
-  std::vector<ProposalWaiterPtr> taken =
-      proposals_.TakeQueued(std::min<size_t>(context_.options.batch_bytes_max, static_cast<size_t>(room.bytes)),
-                            static_cast<size_t>(room.records));
+  std::vector<ProposalWaiterPtr> taken = admission_.TakeBatch();
   std::vector<ProposalWaiterPtr> batch;
   std::vector<absl::string_view> records;
   batch.reserve(taken.size());

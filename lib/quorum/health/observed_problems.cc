@@ -94,11 +94,11 @@ bool ReachesVoter(const ObservedMember& member, NodeId voter) {
 bool TrailsLeader(const ObservedMember& member, const ReplicaStatus& voter) {
   const EngineContext& context = member.context;
   if (context.dependencies.clock->WallNow() - voter.last_caught_up > OrdinaryLagMax(context)) return true;
-  // An older release answers no roll call, but its fetches say that it loads a snapshot or replays its log.
-  return !member.roll_call.IsUnderstoodBy(voter.key.id) &&
-         std::ranges::any_of(context.core->Progress(), [&](const raft::ReplicaProgress& replica) {
-           return replica.key == voter.key && replica.busy;
-         });
+  // An older release sends no notes and answers no roll call, but its fetches say that it loads or replays.
+  const bool is_old = !member.roll_call.IsUnderstoodBy(voter.key.id);
+  return std::ranges::any_of(context.core->Progress(), [&](const raft::ReplicaProgress& replica) {
+    return replica.key == voter.key && (is_old ? replica.busy : member.lag.IsBehind(replica));
+  });
 }
 
 // Every voter is connected to all others, but only the leader knows their progress.
@@ -110,7 +110,7 @@ void ObserveOtherVoters(const ObservedMember& member, std::vector<HealthProblem>
       problems->push_back(UnreachableVoter(member.context.owner, self, voter.key));
     } else if (member.quorum.role == ReplicaRole::kLeader && TrailsLeader(member, voter)) {
       problems->push_back(
-          MakeProblem("voter_behind", absl::StrCat("voter ", voter.key.id.value(), " is behind the leader's log")));
+          MakeProblem("voter_behind", absl::StrCat("voter ", voter.key.id.value(), " is behind the leader")));
     }
   }
 }

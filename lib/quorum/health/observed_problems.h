@@ -13,13 +13,11 @@
 #include "quorum/engine_context.h"
 #include "quorum/health/health.h"
 #include "quorum/membership/roll_call.h"
+#include "quorum/overload/lag.h"
 #include "quorum/peer_links.h"
 #include "quorum/snapshot_schedule.h"
 
 namespace quorate::quorum {
-
-// A call with the default timeout fails on a member whose state machine lags by more.
-inline constexpr absl::Duration kApplyLagMax = absl::Seconds(5);
 
 struct ObservedMember {
   const EngineContext& context;
@@ -28,6 +26,7 @@ struct ObservedMember {
   const Health& health;
   const CatchUp& catch_up;
   const RollCall& roll_call;
+  const Lag& lag;
   const SnapshotSchedule& snapshots;
   bool is_state_outside_log = false;
 };

@@ -150,8 +150,8 @@ bool WantedVoters::Serves(Move& move, const ReplicaKey& key) const {
   if (key.Matches(context_.options.self)) return true;
   const Instant lately = std::max(move.changed_at, context_.Now() + -context_.options.timeouts.fetch);
   for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
-    if (!key.Matches(replica.key) || replica.durable_end < move.goal) continue;
-    if (replica.last_fetch > lately && lag_notes_.HasApplied(replica.key, move.goal, move.changed_at)) return true;
+    if (!key.Matches(replica.key) || replica.durable_end < move.goal || lag_.IsBehind(replica)) continue;
+    if (replica.last_fetch > lately && lag_.HasApplied(replica.key, move.goal, move.changed_at)) return true;
     if (replica.busy) continue;
     if (replica.asleep) return true;
     if (!replica.last_fetch.has_value()) continue;
@@ -198,6 +198,7 @@ void WantedVoters::Step(Move move) {
   const absl::StatusOr<std::vector<Voter>> newcomers = FindNewcomers(*move.wanted);
   if (!newcomers.ok()) return Continue(std::move(move), newcomers.status());
   if (move.dry_run) return std::move(move.reply)(std::string());
+  for (const Voter& newcomer : *newcomers) lag_.ExpectNewcomer(newcomer.key.id);
   const absl::StatusOr<std::optional<VoterChange>> next = NextChange(move, *newcomers);
   if (!next.ok()) return Continue(std::move(move), next.status());
   move.has_begun = true;

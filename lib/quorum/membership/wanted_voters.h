@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "quorum/calls/leader_calls.h"
-#include "quorum/health/lag_notes.h"
 #include "quorum/membership/voter_plan.h"
+#include "quorum/overload/lag.h"
 
 namespace quorate::quorum {
 
@@ -29,8 +29,7 @@ absl::StatusOr<ReplicaKey> FindVoterToRemove(const raft::Core& core, NodeId id);
 
 class WantedVoters {
  public:
-  WantedVoters(EngineContext& context, Calls& calls, const LagNotes& lag_notes)
-      : context_(context), calls_(calls), lag_notes_(lag_notes) {}
+  WantedVoters(EngineContext& context, Calls& calls, Lag& lag) : context_(context), calls_(calls), lag_(lag) {}
 
   void Serve(absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply);
   // Reports initial voters that SetVoters has outdated.
@@ -61,7 +60,7 @@ class WantedVoters {
 
   EngineContext& context_;
   Calls& calls_;
-  const LagNotes& lag_notes_;
+  Lag& lag_;
   std::weak_ptr<const std::vector<Voter>> wanted_;  // of the moves under way
   Instant next_report_;
 };

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
 #include "quorate/status.h"
-#include "raft/apply_backlog.h"
 
 namespace quorate::quorum {
 namespace {
@@ -18,18 +17,13 @@ constexpr size_t kRefusalsPerTurn = 256;
 constexpr absl::Duration kHeldLong = absl::Seconds(1);
 constexpr absl::Duration kCalmAfter = absl::Seconds(1);
 constexpr absl::Duration kLookAtHeldEvery = absl::Milliseconds(500);
-constexpr absl::Duration kLookAtPauseEvery = absl::Milliseconds(50);
-// A window that a stall has shut opens again by then.
-constexpr absl::Duration kLastsAfter = absl::Seconds(2);
+// A slow leader has handed over by then (raft/slow_leader.h).
+constexpr absl::Duration kOverloadLastsAfter = absl::Seconds(4);
+constexpr absl::Duration kWayBack = absl::Milliseconds(100);
 // After so long, no majority takes records, for example because its disks are full.
 constexpr absl::Duration kUncommittedMax = absl::Seconds(3);
-constexpr int64_t kGrownWindowMin = 48;
-// One thread applies a batch, so the first turn after a pause must not take the whole window.
+// One thread applies a batch, so the first turn after a rest must not take the whole window.
 constexpr int64_t kTurnsPerHostWindow = 32;
-
-bool IsVoterIn(const raft::Core& core, const ReplicaKey& replica) {
-  return std::ranges::any_of(core.voters(), [&](const Voter& voter) { return voter.key.Matches(replica); });
-}
 
 }  // namespace
 
@@ -42,60 +36,75 @@ SharedWindow* Admission::shared() const {
 bool Admission::MayAppend() {
   if (std::exchange(epoch_, context_.core->epoch()) != context_.core->epoch()) Reset();
   room_ = Workload::Unlimited();
+  own_ = on_host_ = {};
+  now_ = context_.Now();
   // The controller has already built on the offsets that it was promised.
   if (proposals_.has_promises()) return true;
-  const Instant now = context_.Now();
-  room_ = OwnRoom(now);
+  retry_at_ = Instant::Infinite();
+  room_ = OwnRoom();
   if (room_.is_positive() && context_.tenancy != nullptr) {
-    const Workload on_host = RoomOnHost(now);
+    const Workload on_host = RoomOnHost();
     room_ = {std::min(room_.records, on_host.records), std::min(room_.bytes, on_host.bytes)};
   }
   if (room_.is_positive()) return true;
-  proposals_.HoldQueued();
-  if (!episode_.has_value()) episode_ = Episode{now, now};
+  if (!episode_.has_value()) episode_ = Episode{now_, now_};
+  proposals_.HoldQueued([this](const ProposalWaiter& waiter) { return RefusalTime(waiter); });
   return false;
 }
 
-// Around a pause, batches meet less competition for the host's threads, and so overstate the pace.
-Workload Admission::Limit() const {
-  Workload limit = window_.Limit(episode_.has_value() && !episode_->may_hand_over);
-  if (episode_.has_value() && episode_->has_paused) limit.records -= limit.records / 3;
-  return limit;
+std::vector<ProposalWaiterPtr> Admission::TakeBatch() {
+  return proposals_.TakeQueued(std::min<size_t>(context_.options.batch_bytes_max, static_cast<size_t>(room_.bytes)),
+                               static_cast<size_t>(room_.records),
+                               [this](const ProposalWaiter& waiter, size_t records, size_t bytes) {
+                                 return Fits(waiter, {static_cast<int64_t>(records), static_cast<int64_t>(bytes)});
+                               });
 }
 
-// A group with quick batches has no part in the backlog. One that queues for the host's window pauses there.
-bool Admission::PausesWithHost() const {
-  return shared() != nullptr && shared()->is_paused() && absl::Seconds(slower_trip_) >= raft::kBusyLag &&
-         !context_.tenancy->resources().IsAwaited(Work::kWindow);
+// Short turns of work and rest keep short timeouts usable.
+Workload Admission::Limit() const { return window_.Limit(/*is_short=*/share_ < 1); }
+
+// The other half is for the commit, for the way back, and for a pace that was measured too high.
+bool Admission::Fits(const ProposalWaiter& waiter, Workload batch) const {
+  const double seconds = std::max(own_.cost.Of(own_.work + batch), on_host_.cost.Of(on_host_.work + batch));
+  return seconds <= 0 || 2e9 * seconds <= static_cast<double>(waiter.deadline.nanos() - now_.nanos());
 }
 
-// A host's backlog may be that of one group, on one thread. The groups that have none then needn't wait for it.
-bool Admission::HasBacklog() const {
-  return !batches_.empty() ||
-         std::ranges::any_of(context_.core->Progress(), [this](const raft::ReplicaProgress& replica) {
-           return replica.busy && IsVoterIn(*context_.core, replica.key);
-         });
+bool Admission::FirstFits() const {
+  const ProposalWaiter& first = proposals_.first_queued();
+  return Fits(first, {static_cast<int64_t>(first.record_count), static_cast<int64_t>(first.bytes)});
 }
 
 // A full window opens when it is half empty. Its next batch then keeps a follower of similar speed long enough to say
-// that it is busy, and the leader doesn't take itself for the slow one.
-Workload Admission::OwnRoom(Instant now) {
-  if (awaits_follower_ || (PausesWithHost() && (!shared()->threads_are_free() || HasBacklog()))) return {};
-  if (batches_.empty()) window_.ForgetIfIdle(now);
-  if (committed_ < batches_.size() && now - batches_[committed_].trip.appended_at > kUncommittedMax) return {};
+// that it is busy, which is all that a leader learns about the costs of one of release 1.0.
+Workload Admission::OwnRoom() {
+  if (const Instant until = std::max(rest_.until(), shared() == nullptr ? Instant() : shared()->rests_until());
+      now_ < until) {
+    retry_at_ = until;
+    return {};
+  }
+  if (batches_.empty()) window_.ForgetIfIdle(now_);
+  if (committed_ < batches_.size() && now_ - batches_[committed_].trip.appended_at > kUncommittedMax) return {};
   const Workload limit = Limit();
   is_full_ = is_full_ ? !open_.IsWithinHalfOf(limit) : !(limit - open_).is_positive();
-  return is_full_ ? Workload() : limit - open_;
+  own_ = {open_, window_.cost()};
+  // An empty window admits any one proposal, because only that can show that the pace has improved.
+  return is_full_ || (!batches_.empty() && !FirstFits()) ? Workload() : limit - open_;
 }
 
-Workload Admission::RoomOnHost(Instant now) {
+Workload Admission::RoomOnHost() {
   const bool has_turn = context_.turns.Has(Work::kWindow);
   const bool has_queue = has_turn || context_.tenancy->resources().IsAwaited(Work::kWindow);
   if (!has_queue && !shared()->has_many_groups()) return Workload::Unlimited();
-  const SharedWindow::Level host = shared()->Measure(now);
+  const SharedWindow::Level host = shared()->Measure(now_);
   // A group that has just been much quicker than the others doesn't share what they wait for.
-  if (slower_trip_ < host.lasting / 16 && now - window_.finished_at() < absl::Seconds(host.lasting / 4))
+  if (slower_trip_ < host.lasting / 16 && now_ - window_.finished_at() < absl::Seconds(host.lasting / 4))
     return Workload::Unlimited();
+  on_host_ = {host.open - SharedWindow::kAddedForHost, host.cost};
+  const Instant deadline = proposals_.first_queued().deadline;
+  if (2 * absl::Seconds(on_host_.cost.Of(on_host_.work)) > std::max(deadline - now_, absl::ZeroDuration())) {
+    retry_at_ = now_ + std::max((deadline - now_) / 8, kWayBack / 10);
+    return {};
+  }
   const Workload room = host.room();
   const int64_t records = std::min(room.records, host.limit.records / kTurnsPerHostWindow);
   if (has_turn) return {std::max<int64_t>(records, 1), std::max<int64_t>(room.bytes, 1)};
@@ -116,7 +125,7 @@ void Admission::NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> ba
   batches_.push_back({context_.core->log_end().end, window_.Append(now, load)});
   if (SharedWindow* const host = shared()) {
     if (batches_.size() == 1) host->AddGroups(1);
-    batches_.back().ticket = host->Append(now, load, window_.longest_timeout());
+    batches_.back().ticket = host->Append(now, load);
     context_.turns.End(Work::kWindow);
   }
 }
@@ -133,7 +142,8 @@ void Admission::NoteSkipped(Offset end, int64_t records) {
   if (shared() != nullptr) batch->ticket.trip.left.records -= records;
 }
 
-void Admission::AfterEvents(Offset applied) {
+void Admission::AfterEvents(Offset applied, double share) {
+  share_ = share;
   context_.turns.End(Work::kWindow);
   if (batches_.empty() && !episode_.has_value()) return;
   if (context_.core->role() != ReplicaRole::kLeader || context_.core->epoch() != epoch_) return Reset();
@@ -141,9 +151,8 @@ void Admission::AfterEvents(Offset applied) {
   if (!episode_.has_value()) return;
   const Instant now = context_.Now();
   if (proposals_.has_held()) RefuseLateProposals(now);
-  WatchFollowers(now);
   if (now >= overload_ends_at_) ClearOverload();
-  if (now - episode_->held_at >= kCalmAfter) EndEpisode();
+  if (now - episode_->held_at >= kCalmAfter) episode_.reset();
 }
 
 void Admission::FinishBatches(Offset applied) {
@@ -158,11 +167,13 @@ void Admission::FinishBatches(Offset applied) {
   auto batch = batches_.begin();
   for (; committed_ > 0 && batch->end <= applied; ++batch, --committed_) {
     open_ = open_ - batch->trip.left;
-    // One stall is no lasting overload, so the episode begins anew after it.
-    if (episode_.has_value() && now - window_.finished_at() > absl::Seconds(std::max(1.0, 4 * window_.took())))
-      episode_ = Episode{now, now};
+    if (episode_.has_value()) {
+      // One stall is no lasting overload, so the episode begins anew after it.
+      if (now - window_.finished_at() > absl::Seconds(std::max(1.0, 4 * window_.took()))) episode_ = Episode{now, now};
+      if (window_.finished_at() < episode_->began) proposals_.ReleaseHeld();
+    }
+    if (share_ < 1) rest_.Charge(now, now - std::max(batch->trip.committed_at, window_.finished_at()), share_);
     window_.Finish(now, batch->trip);
-    NoteGrowth(now);
     slower_trip_ = std::max(window_.took(), batch->trip.took_before);
     if (host != nullptr) host->Finish(now, batch->ticket);
   }
@@ -182,81 +193,39 @@ void Admission::Reset() {
   batches_.clear();
   committed_ = 0;
   open_ = {};
-  EndEpisode();
-  ClearOverload();
-}
-
-void Admission::EndEpisode() {
   episode_.reset();
-  follower_wait_ = {};
-  awaits_follower_ = false;
-}
-
-// A window that still grows hasn't found the capacity, so the overload doesn't count as lasting yet.
-void Admission::NoteGrowth(Instant now) {
-  if (!episode_.has_value() || !episode_->may_hand_over) return;
-  const int64_t records = Limit().records;
-  if (records < std::max(kGrownWindowMin, 2 * episode_->grown_to)) return;
-  episode_->began = now;
-  episode_->grown_to = records;
-}
-
-void Admission::WatchFollowers(Instant now) {
-  awaits_follower_ = false;
-  // A host watches for all its groups (multiraft/overload/common_pause.h).
-  if (episode_->may_hand_over || context_.tenancy != nullptr) return;
-  std::vector<FollowerWait::Follower> followers;
-  for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
-    if (replica.priority != kPriorityNever && IsVoterIn(*context_.core, replica.key))
-      followers.push_back({replica.key.id, replica.busy});
-  }
-  awaits_follower_ = follower_wait_.Watch(now, followers);
+  ClearOverload();
 }
 
 // ---- Refusing ----
 
-// Early refusals would hide the lag by which a slow leader is found, and would fail calls that its successor can serve.
-bool Admission::MayHandOver(Instant now) const {
-  if (now - episode_->began < kLastsAfter) return true;
-  if (now - episode_->began >= kHandOverWithin) return false;
-  return std::ranges::any_of(context_.core->Progress(), [this](const raft::ReplicaProgress& replica) {
-    return !replica.busy && IsVoterIn(*context_.core, replica.key);
-  });
-}
-
-absl::Duration Admission::TimeNeeded(Instant now) const {
-  double seconds = episode_->may_hand_over ? 0 : 2 * window_.lasting();
-  // The waits for a host's threads vary more, and a refusal has to queue for them too.
-  if (context_.turns.Awaits(Work::kWindow)) seconds = std::max(seconds, 3 * shared()->Measure(now).lasting);
-  // After a pause all groups append at once, so the next batch may take longer than the last ones.
-  if (PausesWithHost()) seconds = std::max(seconds, 3 * slower_trip_);
-  // The queue is shorter than it could be, so that it is gone soon after the overload.
-  // One patient caller must not raise this margin beyond what the others have.
-  const absl::Duration usual_timeout = std::min(window_.longest_timeout(), Proposal().timeout);
-  seconds = std::max(seconds, std::min(4 * seconds, 0.4 * absl::ToDoubleSeconds(usual_timeout)));
-  // Some proposals must remain, because only they can show that the pace has improved.
-  return std::min(absl::Seconds(seconds), window_.longest_timeout() * 0.8);
+// If proposals waited to their end, only those with no time left would come first, and each would have to go alone. So
+// a lasting overload refuses them while a whole window still fits. Before that, and while nothing is finished, the
+// cause may be one slow record, or a slow leader whose successor serves them.
+Instant Admission::RefusalTime(const ProposalWaiter& waiter) const {
+  const absl::Duration timeout = waiter.deadline - waiter.proposed_at;
+  const Instant last = waiter.deadline + -std::min(timeout / 10, kWayBack);
+  if (!batches_.empty() && window_.finished_at() < episode_->began) return last;
+  const Instant early = waiter.deadline + -std::min(timeout * 0.7, absl::Seconds(2.5 * window_.Span()));
+  const Instant lasts_from = episode_->began + std::min(timeout * 0.8, kOverloadLastsAfter);
+  return std::min(std::max(early, lasts_from), last);
 }
 
 void Admission::RefuseLateProposals(Instant now) {
   episode_->held_at = now;
-  episode_->has_paused |= PausesWithHost();
-  episode_->may_hand_over = episode_->may_hand_over && MayHandOver(now);
-  const absl::Duration needed = TimeNeeded(now);
-  const bool refuses = proposals_.NextHeldDeadline() <= now + needed;
+  const bool refuses = proposals_.NextRefusal() <= now;
   // A caller that limits its open calls may never be refused.
-  const bool is_long = now - proposals_.queued_since() >= kHeldLong && proposals_.queued_records() > Limit().records;
+  const bool is_long =
+      now - proposals_.first_queued().proposed_at >= kHeldLong && proposals_.queued_records() > window_.Limit().records;
   if (refuses || is_long) ReportOverload(now);
   if (refuses) {
     proposals_.RefuseHeld(
-        now + needed, kRefusalsPerTurn,
+        now, kRefusalsPerTurn,
         MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                   absl::StrCat("the leader can't finish the proposal in time: ", open_.records,
                                " records are unfinished, and ", proposals_.queued_records(), " wait",
                                context_.turns.Awaits(Work::kWindow) ? " behind its host's other groups" : "")));
   }
-  look_at_ = std::min(proposals_.NextHeldDeadline() + -needed,
-                      now + (PausesWithHost() ? kLookAtPauseEvery : kLookAtHeldEvery));
 }
 
 void Admission::ReportOverload(Instant now) {
@@ -271,7 +240,10 @@ void Admission::ClearOverload() {
 
 Instant Admission::NextDeadline() const {
   if (!episode_.has_value()) return Instant::Infinite();
-  return std::min(overload_ends_at_, proposals_.has_held() ? look_at_ : episode_->held_at + kCalmAfter);
+  if (!proposals_.has_held()) return std::min(overload_ends_at_, episode_->held_at + kCalmAfter);
+  // A leader that hands over doesn't call MayAppend, and must not be woken for it again and again.
+  const Instant retry_at = retry_at_ > episode_->held_at ? retry_at_ : Instant::Infinite();
+  return std::min({overload_ends_at_, proposals_.NextRefusal(), retry_at, episode_->held_at + kLookAtHeldEvery});
 }
 
 }  // namespace quorate::quorum

@@ -3,8 +3,9 @@
 // Lets a leader append only what it can finish (M-73). docs/internals/overload.md has the reasoning.
 //
 // An appended record can't be withdrawn, and costs its time even if its caller has given up. So proposals that don't
-// fit into the window (window.h), or into their host's (shared_window.h), are *held* in the queue. A held proposal is
-// refused once it has too little time left. It was never in the log, so its outcome is known.
+// fit into the window (window.h), into their host's (shared_window.h) or into half of their own remaining time are
+// *held* in the queue. A held proposal is refused once it has too little time left. It was never in the log, so its
+// outcome is known.
 //
 // Only the engine's strand may use this class.
 #ifndef QUORATE_QUORUM_OVERLOAD_ADMISSION_H_
@@ -18,7 +19,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "quorum/engine_context.h"
-#include "quorum/overload/follower_wait.h"
+#include "quorum/overload/pay_down.h"
 #include "quorum/overload/shared_window.h"
 #include "quorum/overload/window.h"
 #include "quorum/pending.h"
@@ -29,15 +30,17 @@ class Admission {
  public:
   Admission(EngineContext& context, PendingProposals& proposals) : context_(context), proposals_(proposals) {}
 
-  void NoteTimeout(Instant now, absl::Duration timeout) { window_.NoteTimeout(now, timeout); }
-  // Whether the leader may append now: as much as room(), or any one proposal. If not, the queued proposals are held.
+  // Whether the leader may append now. If not, the queued proposals are held.
   bool MayAppend();
-  [[nodiscard]] Workload room() const { return room_; }
+  // Call it after MayAppend. It takes at least one proposal.
+  std::vector<ProposalWaiterPtr> TakeBatch();
   void NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch);
   // So many records of the batch that ends at `end` cost the state machine nothing, and so say nothing about its pace.
   void NoteSkipped(Offset end, int64_t records);
-  // Call it after every few events, with the state machine's position.
-  void AfterEvents(Offset applied);
+  // Call it after every few events, with the state machine's position and the share of its time that it may work
+  // (pay_down.h).
+  void AfterEvents(Offset applied, double share);
+  [[nodiscard]] bool is_overloaded() const { return !overload_ends_at_.is_infinite(); }
   [[nodiscard]] Instant NextDeadline() const;
   // The leadership has ended.
   void Reset();
@@ -52,23 +55,21 @@ class Admission {
   struct Episode {
     Instant began;
     Instant held_at;
-    bool may_hand_over = true;
-    int64_t grown_to = 0;     // the window's records at `began`, if its growth has moved that
-    bool has_paused = false;  // with its host
+  };
+  // What precedes the next batch.
+  struct Ahead {
+    Workload work;
+    Cost cost;
   };
 
   [[nodiscard]] SharedWindow* shared() const;  // null outside a host
   [[nodiscard]] Workload Limit() const;
-  [[nodiscard]] bool PausesWithHost() const;
-  [[nodiscard]] bool HasBacklog() const;
-  Workload OwnRoom(Instant now);
-  Workload RoomOnHost(Instant now);
+  [[nodiscard]] bool Fits(const ProposalWaiter& waiter, Workload batch) const;
+  [[nodiscard]] bool FirstFits() const;
+  Workload OwnRoom();
+  Workload RoomOnHost();
   void FinishBatches(Offset applied);
-  void NoteGrowth(Instant now);
-  void WatchFollowers(Instant now);
-  void EndEpisode();
-  [[nodiscard]] bool MayHandOver(Instant now) const;
-  [[nodiscard]] absl::Duration TimeNeeded(Instant now) const;
+  [[nodiscard]] Instant RefusalTime(const ProposalWaiter& waiter) const;
   void RefuseLateProposals(Instant now);
   void ReportOverload(Instant now);
   void ClearOverload();
@@ -80,13 +81,18 @@ class Admission {
   std::vector<OpenBatch> batches_;  // oldest first
   size_t committed_ = 0;            // of those
   Workload open_;
+  // As of the last MayAppend.
+  Instant now_;
   Workload room_;
+  Ahead own_;
+  Ahead on_host_;
+  Instant retry_at_;  // if no event says that the first proposal may go
+
   bool is_full_ = false;
   double slower_trip_ = 0;  // of the last two, in seconds
   std::optional<Episode> episode_;
-  FollowerWait follower_wait_;
-  bool awaits_follower_ = false;
-  Instant look_at_;  // at the held proposals
+  double share_ = 1;
+  Rest rest_;
   Instant overload_ends_at_ = Instant::Infinite();
 };
 

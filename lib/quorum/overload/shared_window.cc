@@ -1,20 +1,21 @@
 #include "quorum/overload/shared_window.h"
 
+#include <algorithm>
+
 namespace quorate::quorum {
 namespace {
 
-// Each host also applies what the others append. The addition lets a host with a small part of the work regain its
-// share.
-constexpr Workload kAddedForHost = {4, 0};
 constexpr double kWriteOffSecondsMin = 0.25;
 constexpr double kWriteOffFactor = 4;
+constexpr absl::Duration kPayDownLife = absl::Seconds(1);
+// The other hosts' leaders may keep the threads busy, and must not starve this one's.
+constexpr double kLeadersShareMin = 0.2;
 
 }  // namespace
 
-SharedWindow::Ticket SharedWindow::Append(Instant now, Workload batch, absl::Duration timeout) {
+SharedWindow::Ticket SharedWindow::Append(Instant now, Workload batch) {
   const MutexLock lock(mutex_);
   WriteOff(now);
-  window_.NoteTimeout(now, timeout);
   open_ = open_ + batch;
   counted_.push_back({now, batch});
   return {first_number_ + counted_.size() - 1, window_.Append(now, batch)};
@@ -38,11 +39,20 @@ void SharedWindow::Finish(Instant now, Ticket& ticket) {
 SharedWindow::Level SharedWindow::Measure(Instant now) {
   const MutexLock lock(mutex_);
   WriteOff(now);
-  return {open_, is_paused_ ? Workload() : window_.Limit(/*fits_timeouts=*/true) + kAddedForHost, window_.lasting()};
+  return {open_, window_.Limit(), window_.lasting(), window_.cost()};
 }
 
-void SharedWindow::SetPaused(bool is_paused) {
-  if (is_paused_.exchange(is_paused) && !is_paused) on_room_();
+void SharedWindow::PayDownFrom(Instant now) {
+  pays_until_ns_.store((now + kPayDownLife).nanos(), std::memory_order_relaxed);
+}
+
+void SharedWindow::NoteWork(Instant now, absl::Duration work, bool leads) {
+  if (now.nanos() >= pays_until_ns_.load(std::memory_order_relaxed)) return;
+  work /= apply_threads_;
+  const MutexLock lock(mutex_);
+  for_all_.Charge(now, work, kPayingShare);
+  if (leads) for_leaders_.Charge(now, work, kLeadersShareMin);
+  rests_until_ns_.store(std::min(for_all_.until(), for_leaders_.until()).nanos(), std::memory_order_relaxed);
 }
 
 void SharedWindow::WriteOff(Instant now) {

@@ -17,12 +17,17 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "quorum/overload/pay_down.h"
 #include "quorum/overload/window.h"
 
 namespace quorate::quorum {
 
 class SharedWindow {
  public:
+  // Each host also applies what the others append. The addition lets a host with a small part of the work regain its
+  // share.
+  static constexpr Workload kAddedForHost = {4, 0};
+
   struct Ticket {
     uint64_t number = 0;
     Window::Trip trip = {};
@@ -31,14 +36,16 @@ class SharedWindow {
     Workload open;
     Workload limit;
     double lasting = 0;  // as in Window
-    [[nodiscard]] Workload room() const { return limit - open; }
+    Cost cost;
+    [[nodiscard]] Workload room() const { return limit - open + kAddedForHost; }
   };
 
-  // `on_room` runs after each finished batch, and after a pause.
-  explicit SharedWindow(std::function<void()> on_room) : on_room_(std::move(on_room)) {}
+  // `on_room` runs after each finished batch.
+  SharedWindow(int apply_threads, std::function<void()> on_room)
+      : apply_threads_(apply_threads), on_room_(std::move(on_room)) {}
 
   // A ticket that is never finished is written off.
-  Ticket Append(Instant now, Workload batch, absl::Duration timeout);
+  Ticket Append(Instant now, Workload batch);
   void Commit(Instant now, Ticket& ticket);
   void Finish(Instant now, Ticket& ticket);
   Level Measure(Instant now);
@@ -47,18 +54,18 @@ class SharedWindow {
   void AddGroups(int groups) { groups_.fetch_add(groups, std::memory_order_relaxed); }
   [[nodiscard]] bool has_many_groups() const { return groups_.load(std::memory_order_relaxed) >= kManyGroups; }
 
-  // The host's heartbeat asks whether a leader has been overloaded since the last one, and decides about a pause
-  // (multiraft/overload/common_pause.h). A paused window has no room.
+  // The host's heartbeat asks whether a leader has been overloaded since the last one.
   void NoteOverload() { is_overloaded_.store(true, std::memory_order_relaxed); }
   bool TakeOverload() { return is_overloaded_.exchange(false, std::memory_order_relaxed); }
-  void SetPaused(bool is_paused);
-  [[nodiscard]] bool is_paused() const { return is_paused_; }
-  // While no host's work waits for a thread, a pause only has to hold the groups that are behind.
-  void SetThreadsAreFree(bool are_free) { threads_are_free_ = are_free; }
-  [[nodiscard]] bool threads_are_free() const { return threads_are_free_; }
-  // For CoreConfig.
-  void SetSharedLag(absl::Duration lag) { shared_lag_ms_ = absl::ToInt64Milliseconds(lag); }
-  [[nodiscard]] absl::Duration shared_lag() const { return absl::Milliseconds(shared_lag_ms_.load()); }
+
+  // A follower's threads serve all its groups, so one leader's rest wouldn't help it. While any leader pays down, all
+  // therefore rest by the work of this host's threads.
+  void PayDownFrom(Instant now);
+  // One of the threads has just ended `work`, for a group that this host leads or follows.
+  void NoteWork(Instant now, absl::Duration work, bool leads);
+  [[nodiscard]] Instant rests_until() const {
+    return Instant::FromNanos(rests_until_ns_.load(std::memory_order_relaxed));
+  }
 
  private:
   static constexpr int kManyGroups = 8;
@@ -69,17 +76,19 @@ class SharedWindow {
 
   void WriteOff(Instant now) QUORATE_REQUIRES(mutex_);
 
+  const int apply_threads_;
   const std::function<void()> on_room_;
   std::atomic<int> groups_{0};
   std::atomic<bool> is_overloaded_{false};
-  std::atomic<bool> is_paused_{false};
-  std::atomic<bool> threads_are_free_{false};
-  std::atomic<int64_t> shared_lag_ms_{0};
+  std::atomic<int64_t> pays_until_ns_{0};
+  std::atomic<int64_t> rests_until_ns_{0};
   Mutex mutex_;
   Window window_ QUORATE_GUARDED_BY(mutex_){1.0 / 32};
   std::deque<Counted> counted_ QUORATE_GUARDED_BY(mutex_);
   uint64_t first_number_ QUORATE_GUARDED_BY(mutex_) = 0;
   Workload open_ QUORATE_GUARDED_BY(mutex_);
+  Rest for_all_ QUORATE_GUARDED_BY(mutex_);
+  Rest for_leaders_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::quorum

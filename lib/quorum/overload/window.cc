@@ -68,22 +68,38 @@ void Window::ForgetIfIdle(Instant now) {
   if (now - finished_at_ > kPaceMemory) pace_ = {};
 }
 
-Workload Window::Limit(bool fits_timeouts) const {
+// Only two records together can show that a cost is per call, so they are free. A few bytes take a round trip whatever
+// their number, so they say nothing about the wait.
+double Cost::Of(Workload work) const {
+  return std::max(work.records > 2 ? per_record * static_cast<double>(work.records) : 0,
+                  work.bytes > kColdWindow.bytes ? per_byte * static_cast<double>(work.bytes) : 0);
+}
+
+// A cost per call arises whether or not one more record joins, so it doesn't count. Nor does a single stall.
+Cost Window::cost() const {
+  const bool was_stall = pace_.lasting > 0 && pace_.took > std::max(kWindowSeconds, 4 * pace_.lasting);
+  if (pace_.took == 0 || was_stall) return {};
+  const double mean = pace_.applying / pace_.records;
+  const double added = pace_.records < 2 ? mean : (pace_.applying - pace_.lone_record) / (pace_.records - 1);
+  return {std::clamp(added, 0.0, mean), pace_.took / pace_.bytes};
+}
+
+double Window::Span(bool is_short) const {
+  const bool costs_per_call = pace_.records * pace_.lone_record > kSavingOfBatches * pace_.applying;
+  return std::max(kWindowSeconds / (is_short ? 4 : 1),
+                  kFixedCostsPerWindow * (costs_per_call ? 2 : 1) * pace_.lone_record);
+}
+
+Workload Window::Limit(bool is_short) const {
   if (pace_.took == 0) return kColdWindow;
-  const double timeout = static_cast<double>(timeout_ns_.value) * 1e-9;
-  const auto span = [&](double fixed_cost) {
-    return std::max(fits_timeouts ? std::min(kWindowSeconds, timeout / 4) : kWindowSeconds,
-                    std::min(kFixedCostsPerWindow * fixed_cost, timeout / 2));
-  };
   const auto bounded = [](double amount, int64_t least, int64_t most) {
     return static_cast<int64_t>(std::clamp(amount + 0.5, static_cast<double>(least), static_cast<double>(most)));
   };
   const double committing = pace_.took - pace_.applying;
-  const bool costs_per_call = pace_.records * pace_.lone_record > kSavingOfBatches * pace_.applying;
-  return {bounded((span((costs_per_call ? 2 : 1) * pace_.lone_record) + committing) * pace_.records / pace_.applying, 1,
+  return {bounded((Span(is_short) + committing) * pace_.records / pace_.applying, 1,
                   kColdWindow.records + kWindowGrowth * pace_.most_records.value),
-          bounded(span(pace_.few_bytes) * pace_.bytes / pace_.took, kColdWindow.bytes,
-                  kColdWindow.bytes + kWindowGrowth * pace_.most_bytes.value)};
+          bounded(std::max(kWindowSeconds, kFixedCostsPerWindow * pace_.few_bytes) * pace_.bytes / pace_.took,
+                  kColdWindow.bytes, kColdWindow.bytes + kWindowGrowth * pace_.most_bytes.value)};
 }
 
 }  // namespace quorate::quorum

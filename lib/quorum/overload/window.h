@@ -31,6 +31,14 @@ struct Workload {
   }
 };
 
+// The measured cost of work, in seconds. It is zero until there is a sample.
+struct Cost {
+  double per_record = 0;
+  double per_byte = 0;
+
+  [[nodiscard]] double Of(Workload work) const;
+};
+
 class Window {
  public:
   // One batch on its way.
@@ -46,7 +54,6 @@ class Window {
   // `weight` is the newest sample's part in the pace. Batches that finish in order need no averaging.
   explicit Window(double weight) : weight_(weight) {}
 
-  void NoteTimeout(Instant now, absl::Duration timeout) { timeout_ns_.Note(now, absl::ToInt64Nanoseconds(timeout)); }
   [[nodiscard]] Trip Append(Instant now, Workload batch) const;
   void Commit(Instant now, Trip& trip) const;
   void Advance(Trip& trip, Workload part);
@@ -54,13 +61,14 @@ class Window {
   // Call it while nothing is unfinished. An old pace says nothing about the next records.
   void ForgetIfIdle(Instant now);
 
-  // With `fits_timeouts`, callers with short timeouts get less than a second's work.
-  [[nodiscard]] Workload Limit(bool fits_timeouts) const;
+  // A short window has a quarter of a second's work, unless the cost per call needs more.
+  [[nodiscard]] Workload Limit(bool is_short = false) const;
+  [[nodiscard]] double Span(bool is_short = false) const;  // the seconds of work in Limit()
+  [[nodiscard]] Cost cost() const;
   // From the append to the finish, in seconds. `lasting` leaves a single stall out.
   [[nodiscard]] double took() const { return pace_.took; }
   [[nodiscard]] double lasting() const { return pace_.lasting; }
   [[nodiscard]] Instant finished_at() const { return finished_at_; }
-  [[nodiscard]] absl::Duration longest_timeout() const { return absl::Nanoseconds(timeout_ns_.value); }
 
  private:
   struct RecentPeak {
@@ -85,7 +93,6 @@ class Window {
   Pace pace_;
   Workload finished_;
   Instant finished_at_;
-  RecentPeak timeout_ns_;
 };
 
 }  // namespace quorate::quorum

@@ -1,14 +1,11 @@
 #include "quorum/tenancy/tenancy.h"
 
-#include "quorum/overload/shared_window.h"
-
 namespace quorate::quorum {
 
 void ConfigureForHost(Tenancy* tenancy, raft::CoreConfig* config) {
   config->has_one_life = tenancy->assurances().has_one_life;
   config->leads_until = tenancy->assurances().leads_until;
   config->time_lost = [tenancy] { return tenancy->time_lost(); };
-  config->shared_lag = [tenancy] { return tenancy->resources().window().shared_lag(); };
   config->push_room = [tenancy](NodeId peer) { return tenancy->PushRoom(peer); };
   config->is_host_down = [tenancy](NodeId peer) { return tenancy->IsHostDown(peer); };
 }

@@ -54,6 +54,8 @@ class Tenancy {
   [[nodiscard]] virtual QuorumOwner owner() const = 0;  // any thread may call it
   [[nodiscard]] virtual Assurances assurances() const = 0;
   virtual void Update(const Report& report) = 0;
+  // The state machine has just worked for so long. The apply thread calls it.
+  virtual void NoteWork(Instant now, absl::Duration work) = 0;
   // `pending` is the size of the group's other uncommitted proposals. Fails with kOverloaded.
   virtual absl::Status AdmitProposal(size_t bytes, size_t pending) = 0;
   [[nodiscard]] virtual bool is_short_of_memory() const = 0;
