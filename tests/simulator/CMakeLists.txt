@@ -40,6 +40,7 @@ simulator_test(simulator_database TIMEOUT 900 ARGUMENTS --seeds 80..95 --databas
 simulator_test(simulator_disasters TIMEOUT 900 ARGUMENTS --seeds 1..40 --disasters)
 simulator_test(simulator_disasters_long TIMEOUT 900 ARGUMENTS --seeds 1..${QUORATE_SIMULATOR_SEEDS} --disasters)
 simulator_test(simulator_slow TIMEOUT 900 ARGUMENTS --seeds 1..12 --slow)
+simulator_test(simulator_load TIMEOUT 900 ARGUMENTS --seeds 1..6 --load)
 simulator_test(simulator_full TIMEOUT 900 ARGUMENTS --seeds 1..30 --full)
 simulator_test(simulator_full_in_burst TIMEOUT 900 ARGUMENTS --seeds 353..353 --full)
 simulator_test(simulator_full_behind_snapshot TIMEOUT 900 ARGUMENTS --seeds 20821001357..20821001357 --full)

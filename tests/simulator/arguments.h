@@ -29,6 +29,7 @@ struct Arguments {
   bool shrink = true;
   bool hashes = false;
   bool slow = false;
+  bool load = false;
   bool full = false;
   bool rot = false;
   bool canary = false;

@@ -57,6 +57,10 @@ class Batch {
         Note(plan, RunSlowMembers(*seed, OptionsOf(arguments_)));
         continue;
       }
+      if (arguments_.load) {
+        Note(plan, RunLoadedMembers(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.restores) {
         Note(plan, RunRestores(*seed, OptionsOf(arguments_)));
         continue;
@@ -105,7 +109,7 @@ class Batch {
     }
     // A run of a supervised quorum has no plan to shrink. The report lists its failure.
     if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow ||
-        arguments_.writers || arguments_.coordination || arguments_.restores || arguments_.full)
+        arguments_.load || arguments_.writers || arguments_.coordination || arguments_.restores || arguments_.full)
       return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));

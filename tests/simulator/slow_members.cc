@@ -1,8 +1,14 @@
 #include "simulator/slow_members.h"
 
 #include <algorithm>
+#include <array>
 #include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
@@ -14,8 +20,8 @@
 namespace quorate::testing::simulator {
 namespace {
 
-Deployment DrawHealthyMembers(Random& random) {
-  Deployment deployment{.voters = random.Below(3) == 0 ? 5 : 3, .founding = Founding::kAll};
+Deployment DrawHealthyMembers(Random& random, std::optional<int> machines) {
+  Deployment deployment{.voters = machines.value_or(random.Below(3) == 0 ? 5 : 3), .founding = Founding::kAll};
   deployment.network.delay = absl::Microseconds(100 << random.Below(7));
   deployment.network.spacing = absl::Nanoseconds(1);
   deployment.latencies.disk = absl::Microseconds(250 << random.Below(4));
@@ -38,38 +44,62 @@ struct TimedThreads final : ExecutorFactory, TimedApply {
 class SlowMembers {
  public:
   // Six seeds in a row cover each part on each kind of member.
-  SlowMembers(uint64_t seed, const RunOptions& options)
+  SlowMembers(uint64_t seed, const RunOptions& options, std::optional<int> machines = std::nullopt)
       : hooks_(seed, /*buggify=*/false, options.mutant),
         scheduler_(seed * 41),
         random_(seed * 41 + 1),
-        deployment_(DrawHealthyMembers(random_)),
+        deployment_(DrawHealthyMembers(random_, machines)),
         who_(static_cast<Who>(seed % 3)),
         slows_disk_(seed % 2 == 0),
         quorum_(&scheduler_, seed, deployment_, options) {}
 
   RunResult Go() {
-    const Instant began = scheduler_.now();
-    for (int i = 0; i < deployment_.voters; ++i) Start(i);
-    RunFor(absl::Seconds(3));
-    FindLeader();
-    const Epoch first_epoch = epoch_;
+    Found(deployment_.voters);
     if (who_ == Who::kAll && !slows_disk_) CheckOverload();
+    const Epoch first_epoch = epoch_;
     CheckWrites();
     CheckReads(leader_, 1);
     CheckReads((leader_ + 1) % deployment_.voters, 2);
     result_.elections = static_cast<uint64_t>(epoch_.value() - first_epoch.value());
     Expect(result_.elections <= (who_ == Who::kLeader ? 1 : 0), absl::StrCat(result_.elections, " elections"));
+    return Result();
+  }
+
+  // Three members found the quorum, and the other machines are spare.
+  RunResult GoLoaded(uint64_t scene) {
+    for (int i = 0; i < deployment_.voters; ++i) quorum_.At(i).listed = 3;
+    Found(3);
+    // No two machines are equally fast, and the slowest sets the capacity.
+    for (TimedApply& apply : applies_) apply.SlowDown(per_record_ * (97 + random_.Below(4)) / 100);
+    OverloadTrial trial{std::bind_front(&SlowMembers::WriteAtReadyMember, this),
+                        std::bind_front(&SlowMembers::RunFor, this), [this] { return LeaderReports("overloaded"); },
+                        [this](const std::string& text) { quorum_.Trace(text); }};
+    trial.MixDeadlines(random_, per_record_ + 6 * deployment_.network.delay + 2 * deployment_.latencies.disk);
+    std::string fault;
+    if (scene == 0) {
+      fault = trial.Run(per_record_, std::array{115, 120, 200, 1000}[random_.Below(4)], /*periods=*/4);
+    } else {
+      // Without snapshots, a member that starts lags by the whole log.
+      const int load = 90 + static_cast<int>(random_.Below(31));
+      const absl::Duration lag = absl::Seconds(2 + random_.Below(12));
+      fault = trial.RunChange(per_record_, load, lag, [&] { return scene == 1 ? Restart(lag) : ChangeVoters(lag); });
+    }
+    Expect(fault.empty(), fault);
+    return Result();
+  }
+
+ private:
+  RunResult Result() {
     result_.violation = quorum_.violation();
     result_.trace_hash = scheduler_.trace().value();
     result_.events = scheduler_.events();
-    result_.simulated = scheduler_.now() - began;
+    result_.simulated = scheduler_.now() - began_;
     result_.network = quorum_.network().counters();
     result_.marks = hooks_.marks();
     result_.mutant_was_reached = hooks_.mutant_was_reached();
     return result_;
   }
 
- private:
   enum class Who : uint8_t { kLeader, kFollower, kAll };
   // The calls that have ended in one period.
   struct Ends {
@@ -86,6 +116,71 @@ class SlowMembers {
   };
   static constexpr absl::Duration kWriteEvery = absl::Milliseconds(20);
   static constexpr absl::Duration kMeasured = absl::Seconds(2);
+
+  void Found(int members) {
+    for (int i = 0; i < members; ++i) Start(i);
+    RunFor(absl::Seconds(3));
+    FindLeader();
+  }
+
+  bool LeaderReports(const std::string& kind) {
+    FindLeader();
+    return std::ranges::count(quorum_.At(leader_).node->Describe().problems, kind, &HealthProblem::kind) > 0;
+  }
+
+  bool IsReadyVoter(int index) {
+    if (quorum_.At(index).node == nullptr) return false;
+    const QuorumDescription member = quorum_.At(index).node->Describe();
+    return member.is_voter && member.not_ready.empty();
+  }
+
+  void WriteAtReadyMember(absl::Duration timeout, const OverloadTrial::Ended& ended) {
+    auto index = static_cast<int>(random_.Below(applies_.size()));
+    for (size_t left = applies_.size(); left > 0 && !IsReadyVoter(index); --left)
+      index = (index + 1) % std::ssize(applies_);
+    if (quorum_.At(index).node == nullptr) return ended(absl::UnavailableError("no member is ready"));
+    quorum_.At(index).node->Write({.records = {absl::StrCat(++last_record_)}, .timeout = timeout},
+                                  [ended](const absl::StatusOr<Proposed>& write) { ended(write.status()); });
+  }
+
+  OverloadTrial::Change Restart(absl::Duration lag) {
+    FindLeader();
+    const int index = (leader_ + 1) % 3;
+    const absl::Duration down = absl::Milliseconds(random_.Below(2'000));
+    quorum_.Kill(index, down);
+    applies_[static_cast<size_t>(index)].SlowDown(per_record_);
+    const auto is_in_sync = [this, index] {
+      if (!IsReadyVoter(index) || LeaderReports("voter_behind")) return false;
+      quorum_.At(index).node->ReadBarrier(absl::Seconds(3), [this](const absl::StatusOr<Offset>& read) {
+        Expect(read.ok(), absl::StrCat("a member is in sync, and its read fails: ", read.status().message()));
+      });
+      return true;
+    };
+    return {lag + down, is_in_sync};
+  }
+
+  // One to three members are replaced. Their successors first stall, as if they loaded a snapshot.
+  OverloadTrial::Change ChangeVoters(absl::Duration lag) {
+    const int replaced = 1 + static_cast<int>(random_.Below(3));
+    const absl::Duration stall = absl::Seconds(random_.Below(2) * random_.Below(16));
+    std::vector<Voter> voters;
+    for (int i = replaced; i < replaced + 3; ++i) {
+      voters.push_back({{NodeId(i)}, {{"CONTROLLER", absl::StrCat("node-", i), 9093}}});
+      if (i < 3) continue;
+      Start(i);
+      applies_.back().SlowDown(per_record_);
+      quorum_.At(i).on_apply = [&apply = applies_.back(), first = static_cast<size_t>(stall / per_record_)](
+                                   size_t records) mutable { apply.Spend(records + std::exchange(first, 0)); };
+    }
+    const auto moved = std::make_shared<std::optional<absl::Status>>();
+    quorum_.At(0).node->SetVoters(voters, {.timeout = absl::Minutes(5)},
+                                  [moved](absl::Status result) { *moved = std::move(result); });
+    const auto has_ended = [this, moved] {
+      if (moved->has_value()) Expect((*moved)->ok(), std::string((*moved)->message()));
+      return moved->has_value();
+    };
+    return {lag + stall, has_ended};
+  }
 
   void Start(int index) {
     SupervisedQuorum::Member& member = quorum_.At(index);
@@ -118,18 +213,15 @@ class SlowMembers {
     // Leading costs something, so the followers are a little faster.
     for (TimedApply& apply : applies_) apply.SlowDown(per_record_ * (80 + random_.Below(21)) / 100);
     applies_[static_cast<size_t>(leader_)].SlowDown(per_record_);
-    QuorumNode& node = *quorum_.At(leader_).node;
-    const OverloadTrial trial{[&](const OverloadTrial::Ended& ended) {
-                                node.Propose({.records = {absl::StrCat(++last_record_)}},
-                                             [ended](const absl::StatusOr<Proposed>& write) { ended(write.status()); });
-                              },
-                              [this](absl::Duration span) { RunFor(span); },
-                              [&] {
-                                return std::ranges::count(node.Describe().problems, std::string("overloaded"),
-                                                          &HealthProblem::kind) > 0;
-                              },
-                              [this](const std::string& text) { quorum_.Trace(text); }};
-    const std::string fault = trial.Run(per_record_, random_.Below(2) == 0 ? 2 : 10, /*periods=*/3);
+    const OverloadTrial trial{
+        [&](absl::Duration timeout, const OverloadTrial::Ended& ended) {
+          FindLeader();
+          quorum_.At(leader_).node->Propose({.records = {absl::StrCat(++last_record_)}, .timeout = timeout},
+                                            [ended](const absl::StatusOr<Proposed>& write) { ended(write.status()); });
+        },
+        [this](absl::Duration span) { RunFor(span); }, [this] { return LeaderReports("overloaded"); },
+        [this](const std::string& text) { quorum_.Trace(text); }};
+    const std::string fault = trial.Run(per_record_, random_.Below(2) == 0 ? 200 : 1000, /*periods=*/3);
     Expect(fault.empty(), fault);
     for (TimedApply& apply : applies_) apply.Recover();
   }
@@ -205,10 +297,13 @@ class SlowMembers {
 
   void FindLeader() {
     for (int asked = 0; asked < deployment_.voters && Fine(); ++asked) {
-      const QuorumDescription member = quorum_.At(leader_).node->Describe();
+      const int index = (leader_ + asked) % deployment_.voters;
+      if (quorum_.At(index).node == nullptr) continue;
+      const QuorumDescription member = quorum_.At(index).node->Describe();
       epoch_ = std::max(epoch_, member.epoch);
-      if (member.role == ReplicaRole::kLeader) return;
-      leader_ = (leader_ + 1) % deployment_.voters;
+      if (member.role != ReplicaRole::kLeader) continue;
+      leader_ = index;
+      return;
     }
   }
 
@@ -224,6 +319,7 @@ class SlowMembers {
 
   RunHooks hooks_;
   Scheduler scheduler_;
+  const Instant began_ = scheduler_.now();
   Xoshiro random_;
   const Deployment deployment_;
   const Who who_;
@@ -243,5 +339,9 @@ class SlowMembers {
 }  // namespace
 
 RunResult RunSlowMembers(uint64_t seed, const RunOptions& options) { return SlowMembers(seed, options).Go(); }
+
+RunResult RunLoadedMembers(uint64_t seed, const RunOptions& options) {
+  return SlowMembers(seed, options, /*machines=*/6).GoLoaded(seed % 3);
+}
 
 }  // namespace quorate::testing::simulator

@@ -35,6 +35,7 @@ class SupervisedQuorum::Replica final : public StateMachine {
         quorum_->Fail("I-32", absl::StrCat("node ", index_, " applies record ", next, " after ", state,
                                            ", and another node applied it after ", quorum_->parents_[next]));
       }
+      quorum_->depths_.try_emplace(next, quorum_->depths_.at(state) + 1);
       quorum_->Reached(index_, next);
     }
     return absl::OkStatus();
@@ -236,7 +237,9 @@ void SupervisedQuorum::Reached(int index, StateId state) {
 
 // Along a line the numbers rise, because a leader appends records in the order of their proposals.
 bool SupervisedQuorum::Includes(StateId later, StateId earlier) const {
-  while (later > earlier) later = parents_.at(later);
+  const auto known = depths_.find(earlier);
+  if (known == depths_.end()) return false;
+  while (depths_.at(later) > known->second) later = parents_.at(later);
   return later == earlier;
 }
 

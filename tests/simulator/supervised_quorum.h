@@ -118,6 +118,8 @@ class SupervisedQuorum {
   SimNetwork network_;
   std::vector<std::unique_ptr<Member>> members_;
   std::map<StateId, StateId> parents_;
+  std::map<StateId, int64_t> depths_ = {
+      {0, 0}};  // writes at several members aren't applied in the order of their numbers
   std::optional<Violation> violation_;
 };
 

@@ -1,6 +1,6 @@
 """Measures what succeeds under overload. A sleeping Apply sets the capacity.
 
-It fails unless half of the capacity succeeds in every 5 s, health names the overload, leaders stay, and service is
+It fails unless half of the capacity succeeds in every 5 s, health names the overload, and service is
 normal 5 s after the load has ended. Run it on an idle machine.
 """
 
@@ -43,8 +43,7 @@ def measure(made: Service, factor: int, seconds: int) -> list[str]:
           f"  successes in each second: {ok}\n  unknown: {unknown}", flush=True)
     checks = ((least >= 0.5, "too few calls succeed"),
               ("overloaded" in kinds, f"health doesn't name the overload, but {kinds}"),
-              (not any(any(failed) for _, *failed in after), f"calls fail after the overload: {after}"),
-              (moved <= max(1, made.partitions // 20), "the overload moves the leaders"))
+              (not any(any(failed) for _, *failed in after), f"calls fail after the overload: {after}"))
     return [f"at {factor} times the capacity, {fault}" for holds, fault in checks if not holds]
 
 

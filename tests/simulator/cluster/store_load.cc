@@ -41,11 +41,11 @@ void CheckOverload(Cluster& cluster, Store& store, StoreInstance& caller, int fa
   cluster.report().Trace("PHASE overload");
   cluster.report().Count("overloads");
   int last_record = 0;
-  const auto write = [&](const testing::OverloadTrial::Ended& ended) {
+  const auto write = [&](absl::Duration timeout, const testing::OverloadTrial::Ended& ended) {
     const std::string record = absl::StrCat("load-", ++last_record);
     cluster.scheduler().OnUsefulRequest();
     caller.member()->Write(
-        kStoreTopic, "hot", record, {.timeout = testing::OverloadTrial::kPeriod},
+        kStoreTopic, "hot", record, {.timeout = timeout},
         [ended, note = store.ledger().Begin(record)](const absl::StatusOr<std::string>& answer) mutable {
           std::move(note)(answer);
           ended(answer.status());
@@ -62,7 +62,7 @@ void CheckOverload(Cluster& cluster, Store& store, StoreInstance& caller, int fa
     for (StoreInstance& instance : store.instances()) instance.apply().Spend(records);  // only the running one does
   };
   for (StoreInstance& instance : store.instances()) instance.apply().SlowDown(kPerRecord, 2);
-  const std::string fault = trial.Run(kPerRecord, factor, /*periods=*/3);
+  const std::string fault = trial.Run(kPerRecord, 100 * factor, /*periods=*/3);
   for (StoreInstance& instance : store.instances()) instance.apply().Recover();
   if (!fault.empty()) cluster.report().Violate("sheds-load", fault);
 }

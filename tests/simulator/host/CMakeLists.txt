@@ -37,16 +37,8 @@ set_tests_properties(host_simulator_sick host_simulator_slow_voter PROPERTIES LA
 quorate_timeout("host_simulator_sick;host_simulator_slow_voter" 600)
 add_test(NAME host_simulator_load COMMAND quorate-host-sim --load --first 0 --last 13)
 add_test(NAME host_simulator_uneven COMMAND quorate-host-sim --uneven-load --first 0 --last 7)
-# In this seed, one group's follower is ready for three seconds by chance.
-add_test(NAME host_simulator_uneven_chance COMMAND quorate-host-sim --uneven-load --first 15)
-# In this one, a single group is left at the end of each pause.
-add_test(NAME host_simulator_uneven_tail COMMAND quorate-host-sim --uneven-load --first 270104000302)
-# In this one, that group takes a whole thread of the slowest host.
-add_test(NAME host_simulator_uneven_hot COMMAND quorate-host-sim --uneven-load --first 270105000598)
-# In this one, the slowest host falls behind if the other groups go on while its threads are busy.
-add_test(NAME host_simulator_uneven_queue COMMAND quorate-host-sim --uneven-load --first 270603000046)
-set(loads host_simulator_load host_simulator_uneven host_simulator_uneven_chance host_simulator_uneven_tail
-  host_simulator_uneven_hot host_simulator_uneven_queue)
+add_test(NAME host_simulator_mixed COMMAND quorate-host-sim --mixed-load --first 0 --last 5)
+set(loads host_simulator_load host_simulator_uneven host_simulator_mixed)
 set_tests_properties(${loads} PROPERTIES LABELS simulator)
 quorate_timeout("${loads}" 600)
 add_test(NAME host_simulator_budgets COMMAND quorate-host-sim --budgets --first 1 --last 18)

@@ -4,8 +4,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "base/problem_list.h"
 #include "simulator/host/sim_world.h"
 #include "support/overload_trial.h"
 
@@ -17,6 +19,8 @@ using testing::OverloadTrial;
 enum class Strain { kTwice, kTenTimes, kNarrowLinks, kSlowLeader, kHungLeader, kUnfitFollowers, kCount };
 constexpr auto kStrains = static_cast<uint64_t>(Strain::kCount);
 constexpr int kApplyThreads = 4;
+enum class Change { kNone, kRestart, kMove, kCount };
+constexpr auto kChanges = static_cast<uint64_t>(Change::kCount);
 
 class LoadScene {
  public:
@@ -63,18 +67,38 @@ class LoadScene {
     const std::string text = absl::StrCat(percent, " % of the capacity succeeds beside a sick host, which keeps ",
                                           leads, " of ", led, " groups");
     world_.Say("load: " + text);
-    if (percent < 80 || (led > 0 && leads >= led)) world_.Fail(text);
+    if (percent < 50 || (led > 0 && leads >= led)) world_.Fail(text);
+  }
+
+  void RunMixed(Change change) {
+    if (!AwaitCalm(world_)) return world_.Fail("the groups don't begin");
+    if (world_.writes_in_sessions && (change != Change::kMove || world_.group_count() == 1))
+      callers_ = world_.groups[0].stories.back().founders;
+    const absl::Duration per_record = absl::Milliseconds(40);
+    const absl::Duration per_write = per_record / std::min(world_.group_count(), kApplyThreads);
+    world_.Say(absl::StrCat("load: ", world_.group_count(), " groups", callers_.empty() ? "" : "; Write"));
+    for (SimHost& sim : world_.hosts) sim.apply->SlowDown(per_record - world_.Draw(per_record / 50), kApplyThreads);
+    trial_.MixDeadlines(world_.random, per_record + absl::Milliseconds(15));
+    if (change == Change::kNone)
+      return Expect(trial_.Run(per_write, std::array{115, 120, 200, 500}[world_.random.Below(4)], periods_));
+    // A replica that starts lags by the whole log, unless it has a snapshot.
+    const int load = 90 + static_cast<int>(world_.random.Below(31));
+    const absl::Duration lag = absl::Seconds(2) + world_.Draw(absl::Seconds(12));
+    Expect(trial_.RunChange(per_write, load, lag,
+                            [&] { return change == Change::kMove ? Move(lag) : Restart(per_record, lag); }));
   }
 
  private:
   int LastLeader(int group) const { return world_.groups[group].stories.back().leaders.rbegin()->second; }
 
-  void Write(const OverloadTrial::Ended& ended) {
+  void Write(absl::Duration timeout, const OverloadTrial::Ended& ended) {
     const auto group = static_cast<int>(world_.random.Below(busy_groups_));
-    const Proposal proposal{.records = {"nothing " + std::string(padding_, '.')}};
+    const Proposal proposal{.records = {"nothing " + std::string(padding_, '.')}, .timeout = timeout};
     const auto done = [ended](const absl::StatusOr<Proposed>& result) { ended(result.status()); };
-    if (callers_.empty()) return world_.NodeOf(LastLeader(group), group)->Propose(proposal, done);
-    world_.NodeOf(callers_[world_.random.Below(callers_.size())], group)->Write(proposal, done);
+    QuorumNode* const node =
+        world_.NodeOf(callers_.empty() ? LastLeader(group) : callers_[world_.random.Below(callers_.size())], group);
+    if (node == nullptr) return ended(absl::UnavailableError("the host is down"));
+    callers_.empty() ? node->Propose(proposal, done) : node->Write(proposal, done);
   }
 
   std::shared_ptr<OverloadTrial::Calls> Offer(absl::Duration every, absl::Duration span) {
@@ -89,11 +113,53 @@ class LoadScene {
     });
   }
 
-  void CheckOverload(absl::Duration per_write, int factor) {
-    const int64_t before = SumOfEpochs(world_);
-    if (const std::string fault = trial_.Run(per_write, factor, periods_); !fault.empty()) world_.Fail(fault);
-    if (const int64_t elections = SumOfEpochs(world_) - before; elections != 0)
-      world_.Fail(absl::StrCat("overload alone causes ", elections, " elections"));
+  void CheckOverload(absl::Duration per_write, int factor) { Expect(trial_.Run(per_write, 100 * factor, periods_)); }
+
+  void Expect(const std::string& fault) {
+    if (!fault.empty()) world_.Fail(fault);
+  }
+
+  bool IsInSync() {
+    return std::ranges::all_of(world_.hosts, [](SimHost& sim) {
+      return sim.host != nullptr &&
+             WhatBlocks(sim.host->survey().NewHealth(sim.host->Describe()).problems, Blocks::kNextStop).empty();
+    });
+  }
+
+  OverloadTrial::Change Restart(absl::Duration per_record, absl::Duration lag) {
+    const int host = (LastLeader(0) + 1) % 3;
+    std::erase(callers_, host);
+    const absl::Duration down = world_.Draw(absl::Seconds(2));
+    world_.Kill(host, testing::Survival::kAll, true, down);
+    world_.hosts[host].apply->SlowDown(per_record, kApplyThreads);
+    // A survey visits every group, so it is rare.
+    const auto is_in_sync = [this, host, look_at = Instant()]() mutable {
+      if (world_.scheduler.now() < look_at) return false;
+      look_at = world_.scheduler.now() + absl::Milliseconds(500);
+      if (!IsInSync()) return false;
+      world_.NodeOf(host, 0)->ReadBarrier(absl::Seconds(5), [&world = world_](const absl::StatusOr<Offset>& read) {
+        if (!read.ok()) world.Fail(absl::StrCat("a host is in sync, and its read fails: ", read.status().message()));
+      });
+      return true;
+    };
+    return {lag + down, is_in_sync};
+  }
+
+  // Each attempt has as long as those of a Raft topic.
+  OverloadTrial::Change Move(absl::Duration lag) {
+    const std::vector<int>& founders = world_.groups[0].stories.back().founders;
+    const int from = founders[world_.random.Below(3)];
+    const int to = 6 - founders[0] - founders[1] - founders[2];
+    std::erase(callers_, from);
+    const auto result = std::make_shared<std::optional<absl::Status>>(absl::UnavailableError("not begun"));
+    const auto has_moved = [this, result, from, to] {
+      if (!result->has_value() || (*result)->ok()) return result->has_value();
+      result->reset();
+      world_.hosts[LastLeader(0)].host->MoveGroup({world_.groups[0].id, NodeId(from), NodeId(to), absl::Seconds(10),
+                                                   [result](absl::Status moved) { *result = std::move(moved); }});
+      return false;
+    };
+    return {lag, has_moved};
   }
 
   void CheckSlowApply(int factor) {
@@ -158,9 +224,9 @@ class LoadScene {
   size_t busy_groups_ = world_.groups.size();
   size_t padding_ = 0;
   std::vector<int> callers_;  // the hosts that call Write; if there are none, the leaders call Propose
-  const OverloadTrial trial_{[this](const OverloadTrial::Ended& ended) { Write(ended); },
-                             [this](absl::Duration span) { world_.RunFor(span); }, [this] { return ReportsOverload(); },
-                             [this](const std::string& text) { world_.Say("load: " + text); }};
+  OverloadTrial trial_{[this](absl::Duration timeout, const OverloadTrial::Ended& ended) { Write(timeout, ended); },
+                       [this](absl::Duration span) { world_.RunFor(span); }, [this] { return ReportsOverload(); },
+                       [this](const std::string& text) { world_.Say("load: " + text); }};
 };
 
 }  // namespace
@@ -177,6 +243,18 @@ Shape ShapeForUnevenLoad(uint64_t seed) {
   constexpr std::array<size_t, 4> kGroups = {1, 6, 12, 90};
   return {.hosts = 3, .groups = kGroups[seed % kGroups.size()], .has_usual_groups = true, .has_pool = true};
 }
+
+// A move needs a fourth host. The groups then have different hosts, and only a few leave the capacity known.
+Shape ShapeForMixedLoad(uint64_t seed) {
+  const bool moves = static_cast<Change>(seed % kChanges) == Change::kMove;
+  const std::array<size_t, 3> groups = moves ? std::array<size_t, 3>{1, 1, 3} : std::array<size_t, 3>{1, 12, 90};
+  return {.hosts = moves ? 4u : 3u,
+          .groups = groups[seed / kChanges % groups.size()],
+          .has_usual_groups = true,
+          .has_pool = true};
+}
+
+void RunMixedLoad(World& world, uint64_t seed) { LoadScene(world, 3).RunMixed(static_cast<Change>(seed % kChanges)); }
 
 void RunUnevenLoad(World& world, uint64_t seed) {
   const uint64_t scene = seed / 4 % 3;

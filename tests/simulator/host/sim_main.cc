@@ -54,10 +54,11 @@ Verdict RunLoadSeed(uint64_t seed, const std::string& bug, bool verbose, std::ma
   return {world.failure, world.scheduler.trace().value()};
 }
 
-Verdict RunUnevenSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* /*counts*/) {
+template <Shape (*kShape)(uint64_t), void (*kRun)(World&, uint64_t)>
+Verdict RunSceneSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* /*counts*/) {
   const simulator::RunHooks hooks(seed, /*buggify=*/false, bug);
-  World world(seed, verbose, ShapeForUnevenLoad(seed));
-  RunUnevenLoad(world, seed);
+  World world(seed, verbose, kShape(seed));
+  kRun(world, seed);
   return {world.failure, world.scheduler.trace().value()};
 }
 
@@ -125,6 +126,7 @@ int main(int argc, char** argv) {
   bool load = false;
   bool large_load = false;
   bool uneven_load = false;
+  bool mixed_load = false;
   quorate::testing::FlagParser parser("Runs the groups of several QuorumHosts through faults, in virtual time");
   parser.Add("--first", &first, "the first seed");
   parser.Add("--last", &last, "the last seed; default: the first");
@@ -136,6 +138,7 @@ int main(int argc, char** argv) {
   parser.Add("--load", &load, "runs an overload or a slow state machine instead, and checks which writes succeed");
   parser.Add("--large-load", &large_load, "the same with 1,000 groups, for a minute");
   parser.Add("--uneven-load", &uneven_load, "overloads hosts of different speeds");
+  parser.Add("--mixed-load", &mixed_load, "mixes deadlines under overload, also during a restart or a move");
   parser.Add("--mutants", &mutants, "checks that each seeded bug is found");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   namespace sim = quorate::multiraft::sim;
@@ -143,7 +146,8 @@ int main(int argc, char** argv) {
   if (coordination) run = sim::RunSeed<true>;
   if (load) run = sim::RunLoadSeed<false>;
   if (large_load) run = sim::RunLoadSeed<true>;
-  if (uneven_load) run = sim::RunUnevenSeed;
+  if (uneven_load) run = sim::RunSceneSeed<sim::ShapeForUnevenLoad, sim::RunUnevenLoad>;
+  if (mixed_load) run = sim::RunSceneSeed<sim::ShapeForMixedLoad, sim::RunMixedLoad>;
   return (mutants ? sim::FindSeededBugs() : sim::RunSeeds(run, first, std::max(first, last), twice, verbose)) == 0 ? 0
                                                                                                                    : 1;
 }

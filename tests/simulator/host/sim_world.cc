@@ -182,7 +182,11 @@ void World::Start(int host) {
     Say(absl::StrCat("host ", host, " starts"));
     sim.host = *std::move(opened);
     sim.has_rotted = false;
-    sim.host->catalog().Watch([this, host](const GroupEvent& event) { OnGroupEvent(host, event); });
+    sim.host->catalog().Watch([this, host](const GroupEvent& event) {
+      // A timed thread can't close a replica, because that waits for all of them.
+      if (!hosts[host].executors->times_watch) return OnGroupEvent(host, event);
+      After(absl::ZeroDuration(), [this, host, event] { OnGroupEvent(host, event); });
+    });
   } else if (sim.has_rotted && absl::StrContains(opened.status().message(), "move the host's directory away")) {
     Count("beyond salvage");
     Wipe(host);

@@ -202,6 +202,8 @@ Shape ShapeForLoad(uint64_t seed, bool is_large);
 void RunLoad(World& world, uint64_t seed, bool is_large);
 Shape ShapeForUnevenLoad(uint64_t seed);
 void RunUnevenLoad(World& world, uint64_t seed);
+Shape ShapeForMixedLoad(uint64_t seed);
+void RunMixedLoad(World& world, uint64_t seed);
 
 }  // namespace quorate::multiraft::sim
 
