@@ -155,7 +155,8 @@ class Service:
         """Returns the result of Open."""
         settings = {"kind": self.kind, "id": node, "members": self.members(*IDS), "data": self.data(node),
                     "partitions": self.partitions, "port": self.ports[node],
-                    "http": f"127.0.0.1:{self.http_ports[node]}"} | self.settings | self.own_settings.get(node, {}) | own
+                    "http": f"127.0.0.1:{self.http_ports[node]}"}
+        settings |= self.settings | self.own_settings.get(node, {}) | own
         if settings["kind"] == "node":
             settings["properties"] = self.properties(node, settings)
         command = [*self.wrapper, program or self.program, *(f"{key}={value}" for key, value in settings.items())]
