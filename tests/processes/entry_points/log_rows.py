@@ -29,6 +29,7 @@ def long_log(service: Service) -> None:
     service.start(absent)
     service.await_recovery()
     for node in IDS:
-        require(len(list(service.data(node).rglob("[0-9]*.log"))) >= SEGMENTS, f"the log of {node} is short")
+        eventually(f"the log of {node} is long",
+                   lambda node=node: len(list(service.data(node).rglob("[0-9]*.log"))) >= SEGMENTS)
         count = open_segments(service, node)
         require(count <= OPEN_SEGMENTS_MAX, f"{node} keeps {count} segments open")

@@ -61,7 +61,7 @@ def is_at(made: Service, levels: Levels) -> bool:
 
 def upgrade(kind: str, **settings: object) -> None:
     with service(kind, QUORATE, OLD) as made:
-        made.found(log_bytes=5000, **settings)
+        made.found(log_bytes=5000, segment_bytes=8192, **settings)  # the logs roll and are trimmed at both levels
         if kind not in NO_CLIENT:
             made.start_client(CLIENT - 1, OLD)
             made.start_client(CLIENT, NEW)

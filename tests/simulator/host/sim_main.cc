@@ -29,8 +29,10 @@ Verdict RunSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<st
   hooks.StopBuggify();
   CheckRecovery(world);
   for (const auto& [what, count] : world.counts) (*counts)[what] += count;
-  if (const auto freed = hooks.marks().find("shared-log-freed"); freed != hooks.marks().end()) {
-    (*counts)[freed->first] += static_cast<int64_t>(freed->second);
+  for (const char* name : {"shared-log-freed", "segment-reused"}) {
+    if (const auto mark = hooks.marks().find(name); mark != hooks.marks().end()) {
+      (*counts)[name] += static_cast<int64_t>(mark->second);
+    }
   }
   return {world.failure, world.scheduler.trace().value()};
 }
