@@ -12,6 +12,9 @@ from concurrent.futures import ProcessPoolExecutor
 
 from rig import CLIENT, IDS, Nodes, Service, eventually, require, service
 
+# isort: split
+from levels import RELEASED  # rig.py adds its folder to the path
+
 QUORATE, NEW, OLD = sys.argv[1:4]
 CLIENTS = {"old": (OLD, {}), "new": (NEW, {}), "new without gRPC": (NEW, {"without_grpc": 1})}
 
@@ -45,7 +48,7 @@ def lead_with_the_first_release(made: Service, other: str, **settings: object) -
 def call_each_other(leads: str, follows: str, is_secured: bool, follower_has_grpc: bool) -> None:
     with service("member", QUORATE, leads) as made:
         keys = certify(made, "member", "alice", "bob") if is_secured else {}
-        made.found(**keys.get("member", {}))
+        made.found(level=RELEASED["1.0.0"].quorum, **keys.get("member", {}))
         leader, follower = lead_with_the_first_release(made, follows,
                                                        **({} if follower_has_grpc else {"without_grpc": 1}))
         for (name, (program, own)), mode, forwards in itertools.product(CLIENTS.items(), ({}, {"unary": 1}), (0, 1)):
