@@ -132,7 +132,7 @@ std::vector<Ban> Bans() {
         "lib/service/test_quorum/test_quorum.cc",
         // Their delays are the fault.
         "tests/processes/hosts/sick_host.cc", "tests/processes/entry_points/faults.cc",
-        "tests/processes/entry_points/load.cc"},
+        "tests/processes/entry_points/load.cc", "tests/processes/entry_points/shortages.cc"},
        "wait for a condition with a deadline (tests/support/wait.h), or use virtual time"},
   };
 }
