@@ -1,6 +1,7 @@
 #include "security/principal.h"
 
 #include <arpa/inet.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 
