@@ -140,7 +140,7 @@ class ProposalClientImpl final : public ProposalClient {
         executor_(options_.executors->MakeSerial("quorate-client")),
         streams_(links.make_streams(executor_.get())),
         rpc_(options_.mode == ProposalMode::kUnary ? links.make_rpc() : nullptr),
-        poll_(options_.clock, options_.group, options_.connect_timeout, links.make_rpc()),
+        poll_(options_.clock, options_.group, options_.connect_timeout, links.make_poll_rpc()),
         target_(std::make_shared<Target>(options_.servers.front(), std::nullopt)) {}
   ~ProposalClientImpl() override { Close(); }
 

@@ -128,9 +128,9 @@ absl::StatusOr<std::unique_ptr<ProposalService>> service::CreateService(Proposal
     if (absl::Status bad = tls->status(); !bad.ok()) return bad;
     options.tls.emplace().context = tls;
   }
-  const absl::StatusOr<ClientLinks> links =
-      SocketLinks(listener->tcp_server()->OutgoingThread(),
-                  {.connect_timeout = kForwarderConnectTimeout, .tls = options.tls}, grpc);
+  const absl::StatusOr<ClientLinks> links = SocketLinks(
+      listener->tcp_server()->OutgoingThread(), {.connect_timeout = kForwarderConnectTimeout, .tls = options.tls}, grpc,
+      transport::StreamCaller::kNode);
   if (!links.ok()) return links.status();
   try {
     return std::make_unique<ProposalServiceImpl>(std::move(options), listener, *links);

@@ -56,7 +56,7 @@ ServiceCore::ServiceCore(ProposalServiceOptions options, const ClientLinks& link
     : options_(std::move(options)),
       self_(options_.node->Describe().self.id),
       executor_(options_.executors->MakeSerial("quorate-serve")),
-      poll_(options_.clock, options_.group, kForwarderConnectTimeout, links.make_rpc()),
+      poll_(options_.clock, options_.group, kForwarderConnectTimeout, links.make_poll_rpc()),
       streams_(links.make_streams(executor_.get())) {
   watch_ = options_.node->WatchLeadership([this](const Leadership& leadership) {
     const std::lock_guard<std::mutex> lock(mutex_);

@@ -112,7 +112,8 @@ absl::Status GrpcListenerImpl::Start() {
   }
   started_ = true;
   if (tcp_.requires_login()) loop_->RefuseHttp2();
-  return loop_->Start();
+  const absl::Status started = tcp_.Start();
+  return started.ok() ? loop_->Start() : started;
 }
 
 absl::Status GrpcListenerImpl::StartServer() {
@@ -131,6 +132,7 @@ void GrpcListenerImpl::HandOver(net::AcceptedConnection connection) {
   if (const absl::Status started = StartServer(); !started.ok()) {
     ::close(connection.fd);
     ++refused_relays_;
+    tcp_.NoteShortage(started);
     if (!options_.log_sink->Enabled(LogLevel::kWarning) || !throttle_.Allow("start", net::MonotonicNow())) return;
     return options_.log_sink->Write(LogLevel::kWarning, "net",
                                     absl::StrCat("event=connection_refused peer=", connection.peer,

@@ -46,8 +46,11 @@ namespace quorate::transport {
 inline constexpr uint8_t kTcpProtocolVersion = 1;
 
 // The preamble's last byte. The server uses this byte to choose a thread before reading any frame. It closes the
-// connection at a byte that it doesn't know, as release 1.0 does at kStream.
-enum class TcpPurpose : char { kPeer = 'P', kCalls = 'C', kStream = 'S' };
+// connection at a byte that it doesn't know, as release 1.0 does at the two for streams.
+enum class TcpPurpose : char { kPeer = 'P', kCalls = 'C', kStream = 'S', kNodeStream = 'N' };
+constexpr bool IsForStream(TcpPurpose purpose) {
+  return purpose == TcpPurpose::kStream || purpose == TcpPurpose::kNodeStream;
+}
 
 enum class FrameType : uint8_t {
   kOpen = 1,

@@ -41,7 +41,8 @@ class TcpListenerImpl final : public TcpListener {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                        "the listener was already started or stopped; it can start only once");
     }
-    return loop_->Start();
+    const absl::Status started = server_.Start();
+    return started.ok() ? loop_->Start() : started;
   }
   void Stop(absl::Duration grace) override {
     const MutexLock lock(mutex_);

@@ -33,8 +33,9 @@ absl::Status ClientGone(Outcome outcome) {
 class TcpRpcClient final : public RpcClient {
  public:
   TcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security, std::unique_ptr<RpcClient> fallback,
-               std::shared_ptr<net::IoThread> thread)
+               std::shared_ptr<net::IoThread> thread, absl::Duration idle_max)
       : connect_timeout_(options.connect_timeout),
+        idle_max_(idle_max),
         timeout_max_(std::clamp(options.call_timeout_max, absl::Milliseconds(1), kWireTimeoutMax)),
         channels_max_(options.channels_max),
         security_(std::move(security)),
@@ -70,6 +71,7 @@ class TcpRpcClient final : public RpcClient {
   void NoteIfStopped();
 
   const absl::Duration connect_timeout_;
+  const absl::Duration idle_max_;
   const absl::Duration timeout_max_;
   const size_t channels_max_;
   const DialSecurity security_;
@@ -113,6 +115,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
     }
     const uint64_t id = ++last_id_;
     last_used_ = net::MonotonicNow();
+    CancelIdleTimer();
     request.timer = owner_.thread_->PostAt(request.deadline, [this, id] { OnDeadline(id); });
     Request& added = calls_.emplace(id, std::move(request)).first->second;
     if (ready_) Send(id, &added);
@@ -137,7 +140,12 @@ class TcpRpcClient::Channel final : private TcpClient::User {
     if (node.empty()) return std::nullopt;
     owner_.thread_->Cancel(node.mapped().timer);
     if (retired_ && is_idle()) Close();
+    if (!retired_ && is_idle() && owner_.idle_max_ != absl::InfiniteDuration())
+      idle_timer_ = owner_.thread_->PostAt(net::MonotonicNow() + owner_.idle_max_, [this] { Close(); });
     return std::move(node.mapped());
+  }
+  void CancelIdleTimer() {
+    if (idle_timer_ != Executor::kNoTimer) owner_.thread_->Cancel(std::exchange(idle_timer_, Executor::kNoTimer));
   }
 
   void OnDeadline(uint64_t id) {
@@ -172,6 +180,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
 
   void OnEnd(TcpClient::Cause cause, absl::Status why) override {
     Retire();
+    CancelIdleTimer();
     const bool falls_back = cause == TcpClient::Cause::kDeclined && !owner_.stopping_;
     if (falls_back) {
       owner_.declining_.Add(to_);
@@ -199,6 +208,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   bool retired_ = false;
   uint64_t last_id_ = 0;
   Instant last_used_;
+  Executor::TimerId idle_timer_ = Executor::kNoTimer;
   std::map<uint64_t, Request> calls_;
 };
 
@@ -313,9 +323,10 @@ absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOpt
 }
 
 std::unique_ptr<RpcClient> NewTcpRpcClientOn(std::shared_ptr<net::IoThread> thread, const TcpRpcClientOptions& options,
-                                             DialSecurity security, std::unique_ptr<RpcClient> fallback) {
+                                             DialSecurity security, std::unique_ptr<RpcClient> fallback,
+                                             absl::Duration idle_max) {
   if (security.login != nullptr) fallback = nullptr;  // gRPC can't perform a SASL login
-  return std::make_unique<TcpRpcClient>(options, std::move(security), std::move(fallback), std::move(thread));
+  return std::make_unique<TcpRpcClient>(options, std::move(security), std::move(fallback), std::move(thread), idle_max);
 }
 
 }  // namespace quorate::transport

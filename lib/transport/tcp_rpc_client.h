@@ -23,9 +23,11 @@ namespace quorate::transport {
 // the server.
 absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security,
                                                            std::unique_ptr<RpcClient> fallback);
-// The same on a thread that others use too. Don't destroy the client on that thread.
+// The same on a thread that others use too. Don't destroy the client on that thread. A connection ends
+// after `idle_max` without a call.
 std::unique_ptr<RpcClient> NewTcpRpcClientOn(std::shared_ptr<net::IoThread> thread, const TcpRpcClientOptions& options,
-                                             DialSecurity security, std::unique_ptr<RpcClient> fallback);
+                                             DialSecurity security, std::unique_ptr<RpcClient> fallback,
+                                             absl::Duration idle_max = absl::InfiniteDuration());
 
 }  // namespace quorate::transport
 

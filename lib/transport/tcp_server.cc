@@ -11,6 +11,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/recent_problems.h"
 #include "net/frame_stream.h"
 #include "net/monotonic.h"
 #include "net/sniffer.h"
@@ -136,8 +137,7 @@ bool TcpServer::Session::OnFrame(net::Frame frame, net::BudgetShare share) {
 
 absl::Status TcpServer::Session::Handle(FrameType type, net::Frame body, net::BudgetShare share) {
   if (type == FrameType::kMessage && peer_ != nullptr) return peer_->OnMessage(std::move(body));
-  if (type == FrameType::kMessage && purpose_ == TcpPurpose::kStream && accepted_.load())
-    return OpenByteStream(body.bytes);
+  if (type == FrameType::kMessage && IsForStream(purpose_) && accepted_.load()) return OpenByteStream(body.bytes);
   if (type == FrameType::kRequest && carries_calls()) {
     const std::optional<RequestBody> request = DecodeRequest(body.bytes);
     if (!request.has_value()) return UnexpectedFrame();
@@ -236,9 +236,9 @@ absl::Duration TcpServer::Session::SessionLifetime(absl::Duration of_credential)
 }
 
 absl::Status TcpServer::Session::Accept(absl::string_view token, absl::Duration lifetime) {
-  // Only clients open byte streams. Before the kAccept, the client knows that it has sent no proposal.
-  if (purpose_ == TcpPurpose::kStream && caller_.overflow != nullptr &&
-      !caller_.overflow->Claim(net::CallerKind::kClient)) {
+  // Before the kAccept, the caller knows that it has sent no proposal.
+  const net::CallerKind kind = purpose_ == TcpPurpose::kNodeStream ? net::CallerKind::kNode : net::CallerKind::kClient;
+  if (IsForStream(purpose_) && caller_.overflow != nullptr && !caller_.overflow->Claim(kind)) {
     return PortIsFull(Reason::kShuttingDown);
   }
   if (!accepted_.load() && purpose_ == TcpPurpose::kPeer) {
@@ -325,23 +325,37 @@ TcpServer::~TcpServer() {
   AwaitStop(net::MonotonicNow());
 }
 
+absl::Status TcpServer::StartLane(Lane& lane) {
+  if (lane.thread != nullptr) return absl::OkStatus();
+  auto thread = net::IoThread::Start(&lane == &peer_lane_ ? "quorate-peer" : "quorate-rpc", executors_);
+  if (thread.ok()) lane.thread = *std::move(thread);
+  return thread.status();
+}
+
+absl::Status TcpServer::Start() {
+  const absl::Status started = enabled_ && !streams_.empty() ? StartLane(stream_lane_) : absl::OkStatus();
+  return started.ok() ? started : MakeError(Reason::kOverloaded, Outcome::kNotApplied, started.message());
+}
+
 void TcpServer::OnConnection(net::Connection connection) {
   const auto purpose = static_cast<TcpPurpose>(connection.first_bytes[net::kTcpPreamble.size()]);
   connection.first_bytes.erase(0, net::kTcpPreamble.size() + 1);
-  if (!enabled_ || (purpose != TcpPurpose::kPeer && purpose != TcpPurpose::kCalls && purpose != TcpPurpose::kStream)) {
+  if (!enabled_ || (purpose != TcpPurpose::kPeer && purpose != TcpPurpose::kCalls && !IsForStream(purpose))) {
     ::close(connection.fd);
     return;
   }
   const bool is_peer = purpose == TcpPurpose::kPeer;
-  Lane& lane = is_peer ? peer_lane_ : purpose == TcpPurpose::kCalls ? call_lane_ : stream_lane_;
-  if (lane.thread == nullptr) {
-    auto thread = net::IoThread::Start(is_peer ? "quorate-peer" : "quorate-rpc", executors_);
-    if (!thread.ok()) {
+  Lane* chosen = is_peer ? &peer_lane_ : purpose == TcpPurpose::kCalls ? &call_lane_ : &stream_lane_;
+  if (const absl::Status started = StartLane(*chosen); !started.ok()) {
+    // The handlers of calls may block, so peers never share their thread.
+    if (is_peer || stream_lane_.thread == nullptr) {
       RefuseWithoutThread(connection);
-      return Log("connection_refused", connection.peer, thread.status().message());
+      NoteShortage(started);
+      return Log("connection_refused", connection.peer, started.message());
     }
-    lane.thread = *std::move(thread);
+    chosen = &stream_lane_;
   }
+  Lane& lane = *chosen;
   net::FrameStreamOptions options;
   options.frame_bytes_max = LoginFrameBytesMax();
   options.waits_for_output = purpose == TcpPurpose::kCalls;
@@ -396,9 +410,17 @@ std::optional<HealthProblem> TcpServer::limit() const {
   return limit_;
 }
 
+void TcpServer::NoteShortage(const absl::Status& why) {
+  const MutexLock lock(limit_mutex_);
+  shortage_ = LimitProblem("new connections", absl::StrCat("a limit of the process (", why.message(), ")"),
+                           "Let the application use fewer threads and descriptors, or raise their limits");
+  shortage_lapses_ = net::MonotonicNow() + RecentProblems::kLapse;
+}
+
 void TcpServer::NoteLimit(std::optional<HealthProblem> problem) {
   {
     const MutexLock lock(limit_mutex_);
+    if (!problem.has_value() && net::MonotonicNow() < shortage_lapses_) problem = shortage_;
     if (!std::exchange(limit_, problem).has_value() && !problem.has_value()) return;
   }
   const MutexLock lock(watcher_mutex_);

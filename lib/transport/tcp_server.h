@@ -138,10 +138,15 @@ class TcpServer {
   // The limit that makes the port refuse connections, as of the last tick.
   [[nodiscard]] std::optional<HealthProblem> limit() const;
   void NoteLimit(std::optional<HealthProblem> problem);
+  // A connection was refused for lack of a thread. That counts as the limit for a minute.
+  void NoteShortage(const absl::Status& why);
   // `watcher` hears of the limit at each tick, and once of its end. It replaces the last one, whose call has ended when
   // this returns.
   void WatchLimit(std::function<void(const std::optional<HealthProblem>&)> watcher);
 
+  // Starts the thread for streams, if any is served. A new leader gets its first client at any time, and the process
+  // may then have no thread to spare. Call it before OnConnection.
+  absl::Status Start();
   void OnConnection(net::Connection connection);
   // Call it about once a second.
   void Tick(Instant now);
@@ -159,6 +164,7 @@ class TcpServer {
     std::atomic<bool> in_handler{false};
   };
 
+  absl::Status StartLane(Lane& lane);
   [[nodiscard]] size_t LoginFrameBytesMax() const;
   std::vector<std::shared_ptr<Session>> Sessions();
   void AwaitNoSessions(Instant deadline);
@@ -186,6 +192,8 @@ class TcpServer {
   std::function<void(const std::optional<HealthProblem>&)> limit_watcher_ QUORATE_GUARDED_BY(watcher_mutex_);
   mutable Mutex limit_mutex_;
   std::optional<HealthProblem> limit_ QUORATE_GUARDED_BY(limit_mutex_);
+  HealthProblem shortage_ QUORATE_GUARDED_BY(limit_mutex_);
+  Instant shortage_lapses_ QUORATE_GUARDED_BY(limit_mutex_);
 
   Mutex mutex_;
   CondVar none_left_;

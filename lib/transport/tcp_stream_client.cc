@@ -17,8 +17,11 @@ namespace {
 class TcpStreamClient final : public ByteStreamClient {
  public:
   TcpStreamClient(std::shared_ptr<net::IoThread> thread, DialSecurity security,
-                  std::unique_ptr<ByteStreamClient> fallback)
-      : thread_(std::move(thread)), security_(std::move(security)), fallback_(std::move(fallback)) {}
+                  std::unique_ptr<ByteStreamClient> fallback, StreamCaller caller)
+      : purpose_(caller == StreamCaller::kNode ? TcpPurpose::kNodeStream : TcpPurpose::kStream),
+        thread_(std::move(thread)),
+        security_(std::move(security)),
+        fallback_(std::move(fallback)) {}
   ~TcpStreamClient() override;
 
   void Open(const Endpoint& to, absl::string_view method, absl::Duration connect_timeout,
@@ -27,6 +30,7 @@ class TcpStreamClient final : public ByteStreamClient {
  private:
   class Stream;
 
+  const TcpPurpose purpose_;
   const std::shared_ptr<net::IoThread> thread_;
   const DialSecurity security_;
 
@@ -55,7 +59,7 @@ class TcpStreamClient::Stream final : public ByteStream,
   void Begin(bool has_declined) {
     if (has_declined) return FallBack();
     connection_ = std::make_shared<TcpNegotiation>(owner_.thread_.get(),
-                                                   TcpClient::Target{to_, "", TcpPurpose::kStream, owner_.security_},
+                                                   TcpClient::Target{to_, "", owner_.purpose_, owner_.security_},
                                                    owner_.fallback_ != nullptr, static_cast<TcpClient::User*>(this));
     connection_->Start(connect_timeout_);
     const MutexLock lock(mutex_);
@@ -210,8 +214,8 @@ void TcpStreamClient::Open(const Endpoint& to, absl::string_view method, absl::D
 }  // namespace
 
 std::unique_ptr<ByteStreamClient> NewTcpStreamClient(std::shared_ptr<net::IoThread> thread, DialSecurity security,
-                                                     std::unique_ptr<ByteStreamClient> fallback) {
-  return std::make_unique<TcpStreamClient>(std::move(thread), std::move(security), std::move(fallback));
+                                                     std::unique_ptr<ByteStreamClient> fallback, StreamCaller caller) {
+  return std::make_unique<TcpStreamClient>(std::move(thread), std::move(security), std::move(fallback), caller);
 }
 
 }  // namespace quorate::transport

@@ -4,6 +4,7 @@
 #ifndef QUORATE_LIB_TRANSPORT_TCP_STREAM_CLIENT_H_
 #define QUORATE_LIB_TRANSPORT_TCP_STREAM_CLIENT_H_
 
+#include <cstdint>
 #include <memory>
 
 #include "net/io_threads.h"
@@ -12,11 +13,15 @@
 
 namespace quorate::transport {
 
+// A full port still takes a node's stream.
+enum class StreamCaller : uint8_t { kClient, kNode };
+
 // If a server declines the stream (tcp_negotiation.h), `fallback` carries it, unnoticed by its handler. That is safe,
 // because nothing has been sent yet. `fallback` may be null, and must be as secure as `security`. It must not call a
 // handler from inside Open or Write. Don't destroy the client on `thread`.
 std::unique_ptr<ByteStreamClient> NewTcpStreamClient(std::shared_ptr<net::IoThread> thread, DialSecurity security,
-                                                     std::unique_ptr<ByteStreamClient> fallback);
+                                                     std::unique_ptr<ByteStreamClient> fallback,
+                                                     StreamCaller caller = StreamCaller::kClient);
 
 }  // namespace quorate::transport
 

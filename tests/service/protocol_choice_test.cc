@@ -9,13 +9,16 @@
 
 #include "absl/strings/match.h"
 #include "net/sniffer.h"
+#include "quorate/system.h"
 #include "quorate/tls.h"
+#include "service/client/leader_poll.h"
 #include "service/client/socket_links.h"
 #include "service/doorman.h"
 #include "service/proposal_cluster.h"
 #include "support/catch.h"
 #include "support/idle_node.h"
 #include "support/wait.h"
+#include "transport/tcp_frames.h"
 
 namespace quorate::service_test {
 namespace {
@@ -68,7 +71,8 @@ bool IsOurPreamble(absl::string_view bytes) { return absl::StartsWith(bytes, net
 
 Doorman::Judge AsRelease1(const EchoMember& member) {
   return [port = member.listener->port()](absl::string_view first) {
-    const bool is_stream = IsOurPreamble(first) && first[net::kTcpPreamble.size()] == 'S';
+    const bool is_stream =
+        IsOurPreamble(first) && transport::IsForStream(transport::TcpPurpose{first[net::kTcpPreamble.size()]});
     return is_stream ? Doorman::Verdict() : Doorman::Verdict{port};
   };
 }
@@ -149,6 +153,33 @@ TEST_CASE("A full port refuses a stream, and takes it over TCP once it has room"
   first->Close();
   CHECK(answers.Wait().at(0).ok());
   CHECK(member.over_grpc == 0);
+}
+
+TEST_CASE("A full port still takes a member's forwarder") {
+  EchoMember leader(1, {.connections_max = 1});
+  const auto direct = ProposalClient::Create({.servers = {leader.endpoint()}}).value();
+  CheckEcho(*direct);
+  EchoMember follower(2);
+  follower.Follow(leader.id, leader.endpoint());
+  const auto client = ProposalClient::Create({.servers = {follower.endpoint()}, .forwarding = true}).value();
+  CHECK(ProposeAndWait(*client, "hello", kUnhurried).ok());
+  CHECK(leader.service->counters().live_streams == 2);
+}
+
+TEST_CASE("The connection of a question for the leader doesn't stay") {
+  EchoMember member(1);
+  const service::ClientLinks links = service::SocketLinks(net::IoThread::Start(), {}, nullptr).value();
+  service::LeaderPoll poll(SystemClock(), "", absl::Minutes(1), links.make_poll_rpc());
+  for (int question = 0; question < 2; ++question) {
+    const Instant asked = SystemClock()->Now();
+    poll.Ask(member.endpoint(), absl::ZeroDuration());
+    REQUIRE(testing::WaitUntil([&] { return poll.ReportOf(member.endpoint(), asked).has_value(); }, absl::Minutes(1)));
+    const auto is_closed = [&] {
+      const auto counters = member.listener->counters();
+      return counters.accepted == question + 1u && counters.live == 0;
+    };
+    CHECK(testing::WaitUntil(is_closed, absl::Minutes(1)));
+  }
 }
 
 TEST_CASE("A client doesn't fall back because a server was frozen") {

@@ -15,6 +15,7 @@ namespace quorate::service {
 struct ClientLinks {
   std::function<std::unique_ptr<transport::ByteStreamClient>(Executor* executor)> make_streams = {};
   std::function<std::unique_ptr<RpcClient>()> make_rpc = {};
+  std::function<std::unique_ptr<RpcClient>()> make_poll_rpc = make_rpc;  // for leader_poll.h
 };
 
 // The options have been checked, and have their defaults filled in.

@@ -6,21 +6,31 @@
 #include "quorate/status.h"
 #include "service/client/unary_streams.h"
 #include "transport/tcp_rpc_client.h"
-#include "transport/tcp_stream_client.h"
 
 namespace quorate::service {
+namespace {
+
+// Every client asks every server. Connections that stayed would fill the ports, and keep the streams from a new leader.
+constexpr absl::Duration kPollIdleMax = absl::Seconds(1);
+
+}  // namespace
 
 absl::StatusOr<ClientLinks> SocketLinks(absl::StatusOr<std::shared_ptr<net::IoThread>> thread,
-                                        const TcpRpcClientOptions& options, const GrpcLinks* grpc) {
+                                        const TcpRpcClientOptions& options, const GrpcLinks* grpc,
+                                        transport::StreamCaller caller) {
   if (!thread.ok()) return MakeError(Reason::kOverloaded, Outcome::kNotApplied, thread.status().message());
   const transport::DialSecurity security{.tls = net::TlsContext::Of(options.tls)};
   ClientLinks links;
-  links.make_rpc = [io = *thread, options, security, grpc] {
-    return transport::NewTcpRpcClientOn(io, options, security, grpc == nullptr ? nullptr : grpc->rpc(options));
+  const auto make_rpc = [io = *thread, options, security, grpc](absl::Duration idle_max) {
+    return transport::NewTcpRpcClientOn(io, options, security, grpc == nullptr ? nullptr : grpc->rpc(options),
+                                        idle_max);
   };
-  links.make_streams = [io = *thread, tls = options.tls, security, grpc, rpc = links.make_rpc](Executor* executor) {
+  links.make_rpc = [make_rpc] { return make_rpc(absl::InfiniteDuration()); };
+  links.make_poll_rpc = [make_rpc] { return make_rpc(kPollIdleMax); };
+  links.make_streams = [io = *thread, tls = options.tls, security, grpc, caller,
+                        rpc = links.make_rpc](Executor* executor) {
     return transport::NewTcpStreamClient(
-        io, security, grpc == nullptr ? NewUnaryStreams(io.get(), rpc()) : grpc->streams(executor, tls));
+        io, security, grpc == nullptr ? NewUnaryStreams(io.get(), rpc()) : grpc->streams(executor, tls), caller);
   };
   return links;
 }

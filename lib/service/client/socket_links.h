@@ -14,6 +14,7 @@
 #include "quorate/proposal_service.h"
 #include "quorate/transport_adapters.h"
 #include "service/client/client_links.h"
+#include "transport/tcp_stream_client.h"
 
 namespace quorate::service {
 
@@ -28,7 +29,8 @@ const GrpcLinks* WithGrpc();
 // `grpc` may be null in these functions. A declined stream then becomes unary calls. A thread that hasn't started
 // becomes kOverloaded.
 absl::StatusOr<ClientLinks> SocketLinks(absl::StatusOr<std::shared_ptr<net::IoThread>> thread,
-                                        const TcpRpcClientOptions& options, const GrpcLinks* grpc);
+                                        const TcpRpcClientOptions& options, const GrpcLinks* grpc,
+                                        transport::StreamCaller caller = transport::StreamCaller::kClient);
 absl::StatusOr<std::unique_ptr<ProposalClient>> CreateClient(ProposalClientOptions options, const GrpcLinks* grpc);
 // `options.listener` is ignored.
 absl::StatusOr<std::unique_ptr<ProposalService>> CreateService(ProposalServiceOptions options, TcpListener* listener,

@@ -22,7 +22,7 @@ if(TARGET quorate_sqlite)
 endif()
 entry_points_test(entry_points_clients table.py --kinds member --rows client_lacks_descriptors client_lacks_threads
   client_short_of_descriptors client_short_of_threads members_swap_addresses failover_without_names small_thread_limit
-  first_grpc_without_threads)
+  first_client_without_threads first_grpc_without_threads)
 entry_points_test(entry_points_long table.py)
 quorate_label(TESTS entry_points_long LABELS long)
 

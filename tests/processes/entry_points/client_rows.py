@@ -183,6 +183,15 @@ def small_thread_limit(service: Service) -> None:
     require(False, f"{THREADS_MAX} threads aren't enough")
 
 
+@row(**NO_CLIENT)
+def first_client_without_threads(service: Service) -> None:
+    service.found()
+    for node in IDS:
+        service[node].ask("lack", "threads", 1).must()
+    service.start_client()
+    service.await_service(CLIENT)
+
+
 def speaks_http2(port: int) -> bool:
     with suppress(OSError), socket.create_connection(("127.0.0.1", port), 10) as connection:
         connection.sendall(HTTP2)
