@@ -25,10 +25,10 @@ bool CatchUp::HasReachedGoal() {
   return applied >= std::max(*goal_, core.log_start().end) && core.EpochAt(applied - 1) == core.epoch();
 }
 
-// A follower doesn't know its leader's own lag, which is usually within the window of a second. Where records are so
-// slow that it is longer, the rounds stop getting shorter.
+// Callers with short timeouts come as soon as a member is ready, so it waits for as long as the rounds get shorter. The
+// rest is then its leader's own backlog, which it can't see.
 bool CatchUp::HasClosedGap() {
-  constexpr absl::Duration kCaughtUpRound = absl::Seconds(2);
+  constexpr absl::Duration kCaughtUpRound = absl::Milliseconds(400);
   const raft::Core& core = *context_.core;
   if (core.role() == ReplicaRole::kLeader || !goal_.has_value()) return true;
   const Offset committed = std::max(core.backlog().committed, core.high_watermark());
