@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "quorate/status.h"
 #include "quorum/quorum_cluster.h"
 #include "support/catch.h"
@@ -133,6 +134,10 @@ TEST_CASE("M-73: an overloaded leader waits for followers that are a little slow
   trio.WriteEverywhere(absl::Milliseconds(20), absl::Seconds(26));
   CHECK(trio.writes.succeeded >= 500 * 8 / 10);
   CHECK(trio.writes.unknown < 1300 / 100);
+  const auto names_a_follower = [](const HealthProblem& problem) {
+    return problem.kind == "overloaded" && absl::StrContains(problem.message, "it rests so that node ");
+  };
+  CHECK(std::ranges::any_of(trio.NodeOf(trio.leader).Describe().problems, names_a_follower));
 }
 
 TEST_CASE("M-73: an overloaded leader lets its followers catch up after all have stalled", "[quorum][overload]") {

@@ -162,7 +162,8 @@ class SlowMembers {
   // One to three members are replaced. Their successors first stall, as if they loaded a snapshot.
   OverloadTrial::Change ChangeVoters(absl::Duration lag) {
     const int replaced = 1 + static_cast<int>(random_.Below(3));
-    const absl::Duration stall = absl::Seconds(random_.Below(2) * random_.Below(16));
+    const uint64_t stalls = random_.Below(2);
+    const absl::Duration stall = absl::Seconds(stalls * random_.Below(16));
     std::vector<Voter> voters;
     for (int i = replaced; i < replaced + 3; ++i) {
       voters.push_back({{NodeId(i)}, {{"CONTROLLER", absl::StrCat("node-", i), 9093}}});

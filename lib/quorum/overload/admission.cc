@@ -142,8 +142,14 @@ void Admission::NoteSkipped(Offset end, int64_t records) {
   if (shared() != nullptr) batch->ticket.trip.left.records -= records;
 }
 
-void Admission::AfterEvents(Offset applied, double share) {
-  share_ = share;
+void Admission::AfterEvents(Offset applied, const PayDown& pay_down) {
+  share_ = pay_down.share();
+  if (overload_ends_at_.is_infinite()) {
+    awaited_ = pay_down.awaited();
+  } else if (pay_down.awaited() != kNoNode && pay_down.awaited() != awaited_) {
+    awaited_ = pay_down.awaited();
+    RaiseOverload();
+  }
   context_.turns.End(Work::kWindow);
   if (batches_.empty() && !episode_.has_value()) return;
   if (context_.core->role() != ReplicaRole::kLeader || context_.core->epoch() != epoch_) return Reset();
@@ -224,14 +230,23 @@ void Admission::RefuseLateProposals(Instant now) {
         MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                   absl::StrCat("the leader can't finish the proposal in time: ", open_.records,
                                " records are unfinished, and ", proposals_.queued_records(), " wait",
-                               context_.turns.Awaits(Work::kWindow) ? " behind its host's other groups" : "")));
+                               context_.turns.Awaits(Work::kWindow) ? " behind its host's other groups" : "",
+                               DescribeAwaited())));
   }
 }
 
 void Admission::ReportOverload(Instant now) {
   if (shared() != nullptr) shared()->NoteOverload();
-  if (!std::exchange(overload_ends_at_, now + kCalmAfter).is_infinite()) return;
-  context_.problems.Raise(MakeProblem(kOverloadedProblem, "proposals arrive faster than this leader finishes them"));
+  if (std::exchange(overload_ends_at_, now + kCalmAfter).is_infinite()) RaiseOverload();
+}
+
+void Admission::RaiseOverload() {
+  context_.problems.Raise(
+      MakeProblem(kOverloadedProblem, "proposals arrive faster than this leader finishes them" + DescribeAwaited()));
+}
+
+std::string Admission::DescribeAwaited() const {
+  return awaited_ == kNoNode ? "" : absl::StrCat("; it rests so that node ", awaited_.value(), " can catch up");
 }
 
 void Admission::ClearOverload() {

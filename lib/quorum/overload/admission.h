@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -37,9 +38,8 @@ class Admission {
   void NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch);
   // So many records of the batch that ends at `end` cost the state machine nothing, and so say nothing about its pace.
   void NoteSkipped(Offset end, int64_t records);
-  // Call it after every few events, with the state machine's position and the share of its time that it may work
-  // (pay_down.h).
-  void AfterEvents(Offset applied, double share);
+  // Call it after every few events, with the state machine's position.
+  void AfterEvents(Offset applied, const PayDown& pay_down);
   [[nodiscard]] bool is_overloaded() const { return !overload_ends_at_.is_infinite(); }
   [[nodiscard]] Instant NextDeadline() const;
   // The leadership has ended.
@@ -62,6 +62,8 @@ class Admission {
     Cost cost;
   };
 
+  [[nodiscard]] std::string DescribeAwaited() const;
+  void RaiseOverload();
   [[nodiscard]] SharedWindow* shared() const;  // null outside a host
   [[nodiscard]] Workload Limit() const;
   [[nodiscard]] bool Fits(const ProposalWaiter& waiter, Workload batch) const;
@@ -92,6 +94,7 @@ class Admission {
   double slower_trip_ = 0;  // of the last two, in seconds
   std::optional<Episode> episode_;
   double share_ = 1;
+  NodeId awaited_ = kNoNode;  // stays during an overload, because a slower replica's debt comes and goes
   Rest rest_;
   Instant overload_ends_at_ = Instant::Infinite();
 };

@@ -40,7 +40,7 @@ class Lag {
 
   // For a while, this node's lag is paid down like a voter's.
   void ExpectNewcomer(NodeId node);
-  [[nodiscard]] double allowed_share() const { return pay_down_.share(); }
+  [[nodiscard]] const PayDown& pay_down() const { return pay_down_; }
 
   [[nodiscard]] bool IsSaturated() const;
   // Asks the voter, and returns its last answer if that is recent.

@@ -22,11 +22,13 @@ constexpr absl::Duration kRestMax = absl::Seconds(1);
 void PayDown::Watch(Instant now, Offset applied, absl::Span<const Replica> busy) {
   std::map<ReplicaKey, Debt> before = std::exchange(debts_, {});
   share_ = 1;
+  awaited_ = kNoNode;
   for (const Replica& replica : busy) {
     if (replica.lag <= (before.contains(replica.key) ? raft::kBusyLag : raft::kSlowLag)) continue;
     const Mark mark{now, applied, replica.applied};
     Debt& debt = debts_[replica.key] = before.try_emplace(replica.key, Debt{mark}).first->second;
     Review(mark, debt);
+    if (debt.share < share_) awaited_ = replica.key.id;
     share_ = std::min(share_, debt.share);
   }
 }

@@ -31,7 +31,8 @@ class PayDown {
 
   // `busy` are the voters and newcomers that say so. `applied` is the leader's position.
   void Watch(Instant now, Offset applied, absl::Span<const Replica> busy);
-  [[nodiscard]] double share() const { return share_; }  // 1 if nobody is awaited
+  [[nodiscard]] double share() const { return share_; }      // 1 if nobody is awaited
+  [[nodiscard]] NodeId awaited() const { return awaited_; }  // who causes that share
 
  private:
   struct Mark {
@@ -48,6 +49,7 @@ class PayDown {
 
   std::map<ReplicaKey, Debt> debts_;
   double share_ = 1;
+  NodeId awaited_ = kNoNode;
 };
 
 // Enforces a share. It counts work that is done, so it needs no estimate of the pace.
