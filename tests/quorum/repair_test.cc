@@ -71,7 +71,9 @@ class RottingCluster : public QuorumCluster {
   }
   Place Find(int id, int record) {
     for (const std::string& path : Files(id, ".log")) {
-      const size_t at = At(id).files.Contents(path).find(Text(record));
+      std::string contents = At(id).files.Contents(path);
+      storage::UnmaskSegment(&contents, std::nullopt, kNoOffset, 0);
+      const size_t at = contents.find(Text(record));
       if (at != std::string::npos) return {path, at - kRecordAt};
     }
     FAIL("no record " << record << " on node " << id);
