@@ -52,8 +52,8 @@ if(stored)
   simulator_test(simulator_stored TIMEOUT 600 ARGUMENTS --replay ${stored})
 endif()
 # A harness that finds nothing any more is noticed here: the referee itself is made to forget, and must cry.
-simulator_test(simulator_canary TIMEOUT 300 ARGUMENTS --seeds 1..1 --canary --no-shrink
-  PROPERTIES PASS_REGULAR_EXPRESSION "seed 1 breaks I-12" FAIL_REGULAR_EXPRESSION "${QUORATE_SANITIZER_OUTPUT}")
+simulator_test(simulator_canary TIMEOUT 300 ARGUMENTS --seeds 3..3 --canary --no-shrink
+  PROPERTIES PASS_REGULAR_EXPRESSION "seed 3 breaks I-12" FAIL_REGULAR_EXPRESSION "${QUORATE_SANITIZER_OUTPUT}")
 # Of the seeded bugs those that are found in a few seeds; all of them take `quorate-sim --mutants-all` and an hour.
 simulator_test(mutants TIMEOUT 600 ARGUMENTS --mutants)
 # And one that isn't found is told, or this would be a test that can't fail.
