@@ -174,8 +174,9 @@ void Admission::FinishBatches(Offset applied) {
   for (; committed_ > 0 && batch->end <= applied; ++batch, --committed_) {
     open_ = open_ - batch->trip.left;
     if (episode_.has_value()) {
-      // One stall is no lasting overload, so the episode begins anew after it.
-      if (now - window_.finished_at() > absl::Seconds(std::max(1.0, 4 * window_.took()))) episode_ = Episode{now, now};
+      // One stall is no lasting overload, so the episode begins anew after it. The wait for a host's turn is no stall.
+      const Instant awaited_since = std::max(window_.finished_at(), batch->trip.appended_at);
+      if (now - awaited_since > absl::Seconds(std::max(1.0, 4 * window_.took()))) episode_ = Episode{now, now};
       if (window_.finished_at() < episode_->began) proposals_.ReleaseHeld();
     }
     if (share_ < 1) rest_.Charge(now, now - std::max(batch->trip.committed_at, window_.finished_at()), share_);
