@@ -6,6 +6,7 @@
 import os
 import re
 import signal
+import socket
 import subprocess
 import sys
 from unittest import mock
@@ -101,9 +102,12 @@ def grpc_lines(nodes: Nodes) -> None:
     with mock.patch.dict(os.environ, GRPC_VERBOSITY="info", GRPC_TRACE="api"):
         nodes.start(*IDS)
     nodes.wait_until_ready()
+    with socket.create_connection(("127.0.0.1", nodes.controller_ports[1]), TIMEOUT_S) as connection:
+        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")  # gRPC starts with its first connection
+        require(connection.recv(1) != b"", "the port doesn't serve HTTP/2")
+    wait_until("gRPC's messages are in the log", lambda: "INFO [grpc] event=grpc_message source=" in nodes.log(1))
     foreign = [line for line in nodes.log(1).splitlines()[:-1] if not line.startswith("[20")]
     require(not foreign, f"these lines bypass the log: {foreign[:3]}")
-    require("INFO [grpc] event=grpc_message source=" in nodes.log(1), "gRPC's messages are lost")
 
 
 SCENARIOS = {each.__name__: each for each in (timed_out, many_names, refusals, grpc_lines)}
