@@ -17,7 +17,7 @@ struct LeadBarRule {
 LeadBarRule RuleOfLeadBar(LeadBar bar) {
   // A revocation frees most readers at once, and most shortages of threads are short.
   constexpr absl::Duration kGrace = absl::Seconds(1);
-  if (bar == LeadBar::kCertificateExpired) return {"its certificate has expired"};
+  if (bar == LeadBar::kCertificateExpired) return {"its certificate has expired, or is about to"};
   if (bar == LeadBar::kReadersHang) return {"all its readers hang", kGrace};
   return {"it has no thread for deferred queries", kGrace, absl::Seconds(10)};
 }

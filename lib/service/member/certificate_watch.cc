@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
 #include "base/threads.h"
+#include "net/certificate_end.h"
 #include "net/member_check.h"
 #include "net/tls_context.h"
 #include "quorate/quorum_host.h"
@@ -91,8 +92,9 @@ class CertificateWatch final : public MemberService {
     const absl::Time now = SystemClock()->WallNow();
     const std::vector<net::TlsContext::Expiry> expiries = tls_->Expiries();
     // An authority in the trust store may be one that no client needs any more, and the other members have it too.
-    const bool has_expired = std::ranges::any_of(
-        expiries, [now](const net::TlsContext::Expiry& each) { return !each.is_trust_store && each.not_after <= now; });
+    const bool has_expired = std::ranges::any_of(expiries, [now](const net::TlsContext::Expiry& each) {
+      return !each.is_trust_store && net::IsAtItsEnd(each.not_after, now);
+    });
     if (std::exchange(had_expired_, has_expired) != has_expired) set_expired_(has_expired);
     for (const net::TlsContext::Expiry& expiry : expiries) {
       if (!net::ExpiresSoon(expiry.not_before, expiry.not_after, now)) continue;

@@ -3,6 +3,8 @@
 import os
 import shutil
 import subprocess
+import time
+from collections.abc import Callable
 from pathlib import Path
 
 from machine_rows import self_signed
@@ -23,8 +25,8 @@ def leads_a_quorum(service: Service, node: int, witness: int) -> bool:
     return any(int(service[witness].ask("leader", partition).must()) == node for partition in partitions)
 
 
-@row()
-def leaders_certificate_expires(service: Service) -> None:
+def found_with_certificates(service: Service) -> Callable[[int, int], Path]:
+    """Returns a function that gives a node a new certificate, which lasts so many seconds."""
     issuer = Process([service.program, "kind=client"], service.folder / "issuer.log")
     service.processes[CLIENT - 1] = issuer
     trust = service.folder / "trust"
@@ -35,6 +37,25 @@ def leaders_certificate_expires(service: Service) -> None:
 
     service.own_settings = {node: {"key": certify(node, 3600)} for node in (*IDS, CLIENT)}
     service.found(trust=trust)
+    return certify
+
+
+@row(**NO_CLIENT)
+def certificates_expire_together(service: Service) -> None:
+    certify = found_with_certificates(service)
+    service.start_client()
+    lifetime_s, check_interval_s = 25, 5
+    until = time.monotonic() + lifetime_s + 2 * check_interval_s
+    for node in IDS:
+        certify(node, lifetime_s)
+    while time.monotonic() < until:
+        service.await_service(CLIENT)
+        time.sleep(0.2)
+
+
+@row()
+def leaders_certificate_expires(service: Service) -> None:
+    certify = found_with_certificates(service)
     sick = next((node for node in IDS if is_active_controller(service, node)), service.leader_first()[0])
     others = [node for node in IDS if node != sick]
     eventually("it loads a short-lived certificate",

@@ -23,6 +23,7 @@
 #include "config/dual_stack.h"
 #include "config/option_fields.h"
 #include "metadata/hosting.h"
+#include "net/certificate_end.h"
 #include "net/tls_context.h"
 #include "quorate/cluster_name.h"
 #include "quorate/health.h"
@@ -459,7 +460,8 @@ void Monitor::Watch() {
   sources_.health->AskForClocks();
   sources_.flush_audit();
   for (const http::CertificateFacts& certificate : facts.certificates) {
-    if (!certificate.is_trust_store) sources_.on_certificate(certificate.listener, certificate.not_after <= facts.now);
+    if (!certificate.is_trust_store)
+      sources_.on_certificate(certificate.listener, net::IsAtItsEnd(certificate.not_after, facts.now));
   }
   WatchAfter(std::clamp(scan * kIdleFactor, kWatchInterval, kProblemLogInterval));
 }
