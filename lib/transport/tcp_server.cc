@@ -328,8 +328,9 @@ TcpServer::~TcpServer() {
 absl::Status TcpServer::StartLane(Lane& lane) {
   if (lane.thread != nullptr) return absl::OkStatus();
   auto thread = net::IoThread::Start(&lane == &peer_lane_ ? "quorate-peer" : "quorate-rpc", executors_);
-  if (thread.ok()) lane.thread = *std::move(thread);
-  return thread.status();
+  if (!thread.ok()) return thread.status();
+  lane.thread = *std::move(thread);
+  return absl::OkStatus();
 }
 
 absl::Status TcpServer::Start() {
