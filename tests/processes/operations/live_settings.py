@@ -7,7 +7,7 @@ import subprocess
 import sys
 from contextlib import suppress
 
-from bare_calls import call_grpc, connect, serves_kafka
+from bare_calls import connect, serves_kafka
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 
@@ -97,12 +97,18 @@ def connection_limits(nodes: Nodes) -> None:
 
 def grpc_limits(nodes: Nodes) -> None:
     def serves(port: int) -> bool:
-        """Returns whether the port serves a gRPC client beside an idle one."""
-        with connect(port) as held:
-            held.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
-            with suppress(ConnectionError):
-                held.recv(1)
-            return call_grpc(port, "Admin/None") is not None
+        """Returns whether a second gRPC client stays. Beyond the limit, it has 2 s to show that it is a node."""
+        with connect(port) as first, connect(port) as second, suppress(ConnectionError):
+            for client in (first, second):
+                client.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
+                client.recv(1)
+            second.settimeout(4)
+            try:
+                while second.recv(4096):
+                    pass
+            except TimeoutError:
+                return True
+        return False
 
     for key in ("max.connections", "max.connections.per.ip", "listener.name.plaintext.max.connections"):
         expect(configs(nodes, "--alter", "--broker", 3, "--add-config", f"{key}=1", controller=True), "Completed")
