@@ -78,7 +78,10 @@ class PatientFiles final : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 rocksdb::Env* PatientEnv() {
-  static rocksdb::Env* const env = rocksdb::NewCompositeEnv(std::make_shared<PatientFiles>()).release();
+  // The pointer owns nothing, because UBSan rejects a control block from this file, which has no type information.
+  static auto* const files = new PatientFiles();
+  static rocksdb::Env* const env =
+      rocksdb::NewCompositeEnv(std::shared_ptr<rocksdb::FileSystem>(std::shared_ptr<void>(), files)).release();
   return env;
 }
 
