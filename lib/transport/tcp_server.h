@@ -90,7 +90,7 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
 
   const absl::Duration timeout_max_;
   absl::flat_hash_map<std::string, RpcHandler*> handlers_;  // RpcRequest::method points into these keys
-  net::ByteBudget budget_{MemoryBudget::OfProcess().requests()};
+  net::ByteBudget budget_{static_cast<size_t>(MemoryBudget::OfProcess().requests())};
   std::atomic<bool> refusing_{false};
 
   Mutex mutex_;
