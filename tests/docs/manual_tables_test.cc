@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/metric_rows.h"
@@ -168,7 +169,8 @@ std::string MetricTable() {
     table += Line({Code(absl::StripPrefix(row.name, "quorate_")), type, CodeList(absl::StrSplit(row.labels, ", ")),
                    Meaning(row.help, row.note)});
   }
-  return table;
+  // The notes' links are relative to monitoring.md, and the table is one folder below it.
+  return absl::StrReplaceAll(table, {{"](#", "](../monitoring.md#"}, {"](", "](../"}});
 }
 
 // ---- Pages ----
@@ -205,7 +207,9 @@ void CheckPage(const std::string& name, const Tables& tables) {
 
 TEST_CASE("The manual's tables of keys are up to date") { CheckPage("configuration.md", KeyTables()); }
 
-TEST_CASE("The manual's table of metrics is up to date") { CheckPage("monitoring.md", {{"Metrics", MetricTable()}}); }
+TEST_CASE("The manual's table of metrics is up to date") {
+  CheckPage("reference/metrics.md", {{"Metrics", MetricTable()}});
+}
 
 TEST_CASE("The manual's tables name every key") {
   std::string all;

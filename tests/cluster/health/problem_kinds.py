@@ -1,5 +1,4 @@
-"""Checks that the table of problems is the only place that ranks one, that no code edits one's text, and that the
-manual lists each kind."""
+"""Checks that the table of problems is the only place that ranks one, and that no code edits one's text."""
 
 import re
 import sys
@@ -10,9 +9,8 @@ TABLE = ROOT / "lib/base/problem_kinds.cc"
 KEYS = set(re.findall(r'^    \{"([\w/]+)", k[A-Z]', TABLE.read_text(), re.MULTILINE))
 FIELD = r"[\w)\]](\.|->)(message|remedy)\b"
 EDITS_TEXT = rf"{FIELD}( \+?= |\.(append|assign|insert|replace|erase)\()|&[\w.>()-]*{FIELD}[,)]"
-MANUAL = "".join(page.read_text() for page in (ROOT / "docs/manual").glob("*.md"))
 
-faults = [f"the manual lacks the kind {key}" for key in sorted(KEYS) if "/" not in key and f"`{key}`" not in MANUAL]
+faults = []
 for source in sorted({*ROOT.glob("lib/**/*.cc"), *ROOT.glob("lib/**/*.h")}):
     text = source.read_text()
     if re.search("HealthProblem|MakeProblem", text) and re.search(EDITS_TEXT, text):

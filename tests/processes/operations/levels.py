@@ -1,4 +1,4 @@
-"""The highest levels that each release knows (docs/manual/upgrade.md)."""
+"""The highest levels that each release knows (docs/manual/reference/upgrades.md)."""
 
 import re
 from pathlib import Path
