@@ -121,7 +121,7 @@ def quotation(rows: list[Row]) -> str:
 
 
 def names_on_node(source: str) -> str:
-    lines = ["| a member or host says | for the controllers' quorum, a node says | for a Raft topic, an instance says |",
+    lines = ["| a member or host says | for the controllers, a node says | for a Raft topic, an instance says |",
              "|---|---|---|"]
     for names in elements(source, "kNamesOnNode", r'\{"(\w+)", "(\w*)", "(\w+)"\}'):
         lines.append("|" + "".join(f" {link(name)} |" if name else " |" for name in names))
