@@ -3,6 +3,7 @@
     check_program.py PROGRAM
 """
 
+import functools
 import re
 import socket
 import struct
@@ -19,6 +20,8 @@ TIMEOUT_S = 60
 API_VERSIONS = 18
 # A build without librdkafka lacks these commands.
 OPTIONAL_COMMANDS = {"console-producer", "console-consumer"}
+# A call after a prompt, or one that begins its line and has a flag. It ends where the shell goes on with another.
+GUIDE_CALL = re.compile(r"^ *(?:\$ (?:sudo -u \w+ )?|(?=[^`\n]* --))quorate ([a-z][a-z-]+)([^|&;#`\n]*)", re.MULTILINE)
 
 
 def advertised(port: int) -> dict[int, str]:
@@ -69,15 +72,25 @@ def check_apis(program: str) -> Iterator[str]:
                 for key, name, *_ in table if keys.get(name) != key)
 
 
+def documented_commands() -> Iterator[tuple[str, str, str]]:
+    """Yields the page, the command and the arguments of each synopsis in cli.md, and of each call in the guides."""
+    for command, synopsis in re.findall(r"^quorate (\S+)(.*(?:\n    .*)*)", read(MANUAL / "cli.md"), re.MULTILINE):
+        yield "cli.md", command, synopsis
+    for page in sorted(MANUAL.glob("*/*.md")):
+        for command, arguments in GUIDE_CALL.findall(read(page).replace("\\\n", "")):
+            yield str(page.relative_to(MANUAL)), command, arguments
+
+
 def check_flags(program: str) -> Iterator[str]:
+    @functools.cache
     def help_of(*command: str) -> str:
         return subprocess.run([program, *command, "--help"], capture_output=True, encoding="utf-8", check=False).stdout
 
     overview = help_of()
-    for command, synopsis in re.findall(r"^quorate (\S+)(.*(?:\n    .*)*)", read(MANUAL / "cli.md"), re.MULTILINE):
+    for page, command, synopsis in documented_commands():
         if command not in overview:
             if command not in OPTIONAL_COMMANDS:
-                yield f"cli.md documents the command {command}, but the program's --help doesn't list it"
+                yield f"{page} documents the command {command}, but the program's --help doesn't list it"
             continue
         text = help_of(command)
         for word in re.findall(r"(?<= )[a-z][a-z-]+\b", synopsis):
@@ -85,7 +98,7 @@ def check_flags(program: str) -> Iterator[str]:
                 text += help_of(command, word)
         for flag in re.findall(r"--[a-z-]+", synopsis):
             if not re.search(rf"{flag}(?![a-z-])", text):
-                yield f"cli.md documents {flag} for quorate {command}, but the command's --help doesn't list it"
+                yield f"{page} documents {flag} for quorate {command}, but the command's --help doesn't list it"
 
 
 if __name__ == "__main__":

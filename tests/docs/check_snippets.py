@@ -38,7 +38,7 @@ def main() -> None:
     includes: list[str] = []
     bodies: list[str] = []
     quotes = 0
-    for page in [ROOT / "README.md", *sorted(MANUAL.glob("*.md"))]:
+    for page in [ROOT / "README.md", *sorted(MANUAL.rglob("*.md"))]:
         text = read(page)
         for match in SNIPPET.finditer(text):
             source, snippet = match.groups()
