@@ -28,6 +28,31 @@ jobs:
       - run: .ci/container
       - run: .ci/run
 
+  # To publish the site, choose "GitHub Actions" as the source of the repository's Pages, and set its variable PUBLISH_SITE to true.
+  site:
+    if: vars.PUBLISH_SITE == 'true' && github.event_name != 'pull_request' && github.ref == 'refs/heads/main'
+    needs: ci
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    container: debian:12
+    permissions:
+      contents: read
+      id-token: write
+      pages: write
+    concurrency: pages
+    environment:
+      name: github-pages
+      url: ${{ steps.deployment.outputs.page_url }}
+    steps:
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+      - run: cmake/site/run.sh
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: build/site
+      - id: deployment
+        uses: actions/deploy-pages@v4
+
   release:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
