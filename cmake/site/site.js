@@ -3,7 +3,7 @@
 // A long name, path or key may break after its punctuation.
 function allowBreaks(code) {
   if (code.textContent.length < 20 || code.children.length > 0) return;
-  const parts = code.textContent.split(/(?<=[._/,=]|::)(?=\w)/);
+  const parts = code.textContent.split(/(?<=[._/,=]|::)(?=\w{3})/);
   code.replaceChildren(...parts.flatMap((part) => [part, document.createElement("wbr")]).slice(0, -1));
 }
 
