@@ -29,8 +29,8 @@ extra_javascript: [assets/site.js]
 
 plugins:
   - search:
-      # Splits at `::`, `.` and `=` too, but keeps names such as disk_full whole.
-      separator: '[\s\-,:;!=\[\]()<>{}"`/.]+'
+      # Splits QuorumMember::Write and quorum.disk_reserve_bytes in two, but keeps keys such as log.dirs whole.
+      separator: '[\s\-,:;!=\[\]()<>{}"`/]+|\.(?![a-z0-9]+\b)'
 
 markdown_extensions:
   - attr_list

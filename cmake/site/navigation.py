@@ -16,7 +16,7 @@ Menu = list[dict[str, "str | Menu"]]
 
 
 class Rank(IntEnum):
-    """An entry is the first link of a list's item or a table's row."""
+    """An entry is the first link of a list's item or a table's row, or one that "and" joins to an entry."""
 
     ENTRY_OF_INDEX = 0
     ENTRY_OF_OWN_FOLDER = 1
@@ -59,7 +59,7 @@ def places_in(listing: Path, headings: tuple[str, ...] = ()) -> Iterator[Place]:
                 rank = rank_of_entry(listing, page) if is_entry and not link["anchor"] else Rank.MENTION
                 title = title_of(page) if rank == Rank.MENTION else link["text"].replace("`", "")
                 yield Place(headings, title, page, rank)
-            is_entry = False
+            is_entry = is_entry and line.startswith(" and [", link.end())
 
 
 def all_places(index: Path) -> Iterator[Place]:

@@ -30,6 +30,6 @@ cp cmake/site/{icon.svg,site.css,site.js} "$source/pages/assets"
 tar -xOf "$mermaid" package/dist/mermaid.tiny.js >"$source/pages/assets/mermaid.js"
 tar -xOf "$mermaid" package/LICENSE >"$source/pages/assets/mermaid-license.txt"
 
-PYTHONPATH=$mkdocs setup_run "MkDocs" site "$SETUP_PYTHON" -m mkdocs build --strict --config-file "$source/mkdocs.yml"
+setup_run "MkDocs" site env PYTHONPATH="$mkdocs" "$SETUP_PYTHON" -m mkdocs build --strict --config-file "$source/mkdocs.yml"
 setup_say "The site is in $PWD/build/site. Its search needs a server:"
 setup_note "python3 -m http.server --bind 127.0.0.1 --directory build/site"

@@ -20,6 +20,7 @@ IMAGES = {".png", ".svg"}
 LANGUAGES = {".cc": "cpp", ".h": "cpp", ".json": "json", ".pml": "promela", ".proto": "protobuf", ".py": "python",
              ".service": "ini", ".sh": "sh", ".yaml": "yaml", "CMakeLists.txt": "cmake", "Dockerfile": "docker"}
 UNSEARCHED = "---\nsearch:\n  exclude: true\nhide: [navigation, toc]\n---\n"
+FOUND_LATER = "---\nsearch:\n  boost: 0.3\n---\n"  # most who search want the manual
 
 
 def page_of(source: Path) -> Path:
@@ -69,8 +70,10 @@ class Stage:
 
         if page.exists():
             text = convert(page.read_text(encoding="utf-8"), retarget)
-            mermaid = os.path.relpath(self.root / "assets/mermaid.js", page.parent)
-            return f'{text}\n<script src="{mermaid}"></script>\n' if "```mermaid" in text else text
+            if "```mermaid" in text:
+                mermaid = os.path.relpath(self.root / "assets/mermaid.js", page.parent)
+                text += f'\n<script src="{mermaid}"></script>\n'
+            return text if page.is_relative_to(self.root / "docs/manual") else FOUND_LATER + text
         body = convert(list_folder(source), retarget) if source.is_dir() else show_file(source)
         return f"{UNSEARCHED}# `{source.relative_to(self.root)}`\n\n{body}"
 

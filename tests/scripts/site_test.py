@@ -55,11 +55,11 @@ class Staging(unittest.TestCase):
     def test_a_forgotten_page_and_a_dead_link_are_left_for_mkdocs_to_report(self) -> None:
         settings = self.stage({"docs/README.md": "", doc("forgotten"): "[a](gone.md)"})
         self.assertNotIn("forgotten", json.dumps(settings))
-        self.assertEqual((self.pages / doc("forgotten")).read_text(), "[a](gone.md)\n")
+        self.assertIn("[a](gone.md)", (self.pages / doc("forgotten")).read_text())
 
     def test_linked_folders_and_files_get_pages(self) -> None:
         self.stage({"docs/README.md": "[a](../examples)", "examples/a.cc": "// ```\n", "lib/b.cc": ""})
-        self.assertEqual((self.pages / "docs/README.md").read_text(), "[a](../examples/README.md)\n")
+        self.assertIn("[a](../examples/README.md)", (self.pages / "docs/README.md").read_text())
         self.assertIn("(a.cc.md)", (self.pages / "examples/README.md").read_text())
         self.assertIn("``````cpp\n// ```\n``````", (self.pages / "examples/a.cc.md").read_text())
         self.assertFalse((self.pages / "lib").exists())
