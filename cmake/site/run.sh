@@ -5,8 +5,8 @@ set -euo pipefail
 # shellcheck source=/dev/null
 source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 cd "$SETUP_ROOT"
-mermaid_version=11.17.2
-mermaid_sha256=28302a2f6bd556bfd223acff76a1fd511bcc9e6f1cac1bad91b904469aeca102
+mermaid_version=11.12.0  # in 11.17, the theme can't colour the arrowheads for a dark page
+mermaid_sha256=7cd00157439dbd5d33e3071c15e5995d81de11258c703740347eec4d45f0f1b5
 
 setup_packages reference site
 
