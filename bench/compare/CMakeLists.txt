@@ -31,13 +31,17 @@ add_executable(budgets_host groups/budgets_host.cc)
 target_link_libraries(budgets_host PRIVATE quorate::multiraft quorate_build_flags)
 
 # quorate_register_host has the server too, but would add gRPC to a host's memory and start.
-add_executable(quorate_host quorate_host.cc ../host/connection.cc ../host/server.cc)
-target_include_directories(quorate_host PRIVATE ${PROJECT_SOURCE_DIR}/lib)
-target_link_libraries(quorate_host PRIVATE quorate_register_client quorate::quorum quorate::tcp absl::flat_hash_map
-                      Threads::Threads quorate_flags quorate_build_flags)
+foreach(host quorate_host quorate_service_host)
+  add_executable(${host} quorate_host.cc ../host/connection.cc ../host/server.cc)
+  target_include_directories(${host} PRIVATE ${PROJECT_SOURCE_DIR}/lib)
+  target_link_libraries(${host} PRIVATE quorate_register_client quorate::quorum quorate::tcp absl::flat_hash_map
+                        Threads::Threads quorate_flags quorate_build_flags)
+endforeach()
+target_compile_definitions(quorate_service_host PRIVATE QUORATE_HOST_HAS_SERVICE)
+target_link_libraries(quorate_service_host PRIVATE quorate::member)
 
 # What run.sh builds.
-add_custom_target(compare_all DEPENDS commit compare quorate_host register_host report)
+add_custom_target(compare_all DEPENDS commit compare quorate_host quorate_service_host register_host report)
 
 pkg_check_modules(LIBRAFT IMPORTED_TARGET raft)
 pkg_check_modules(LIBUV IMPORTED_TARGET libuv)
@@ -71,8 +75,8 @@ endif()
 
 # quorate's own columns only: CI has no peers.
 if(QUORATE_BUILD_TESTS)
-  add_test(NAME bench_compare COMMAND compare --quick --only quorate,quorate_each --rounds 1 --seconds 0.2 --kills 1 --transfers 1
-    --entries 2000 --out ${CMAKE_CURRENT_BINARY_DIR}/quick)
+  add_test(NAME bench_compare COMMAND compare --quick --only quorate,quorate_each,quorate_stream --rounds 1 --seconds 0.2
+    --kills 1 --transfers 1 --entries 2000 --out ${CMAKE_CURRENT_BINARY_DIR}/quick)
   add_test(NAME bench_groups COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups/compare_groups.py
     "quorate='$<TARGET_FILE:groups_host>'" --groups 100 --seconds 0.2 --idle 0)
   add_test(NAME bench_budgets COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups/budgets.py

@@ -184,7 +184,7 @@ int Main(int argc, char** argv) {
   parser
       .Add("--only", &flags.only,
            "of etcd, zookeeper, craft, nuraft, quorate, quorate_each, quorate_grpc_peers, quorate_unary, "
-           "quorate_stream; with commas")
+           "quorate_stream, quorate_streams; with commas")
       .WithCommas();
   parser.Add("--quick", &flags.quick, "few trials, in under ten minutes");
   parser.Add("--out", &flags.out, "write compare.json, compare.md and SVGs into this folder")

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <string>
 
+#include "base/little_endian.h"
 #include "host/protocol.h"
 #include "support/grpc_only_client.h"
 
@@ -33,17 +34,18 @@ void ProposalPutClient::Put(uint64_t token, absl::string_view key, absl::string_
   command.operation = host::Operation::kWrite;
   command.key = key;
   command.argument = value;
-  std::string record;
-  host::AppendCommand(command, &record);
+  command_.clear();
+  host::AppendCommand(command, &command_);
   const auto ended = [this, token](const auto& result) {
     Ended(token, result.ok() ? PutEnd::kAcknowledged : PutEnd::kRefused);
   };
   // Write gathers, and the unary column stands beside etcd's one call for each write.
-  if (mode_ == ProposalMode::kUnary) {
-    client->Propose(std::move(record), {}, ended);
-  } else {
-    client->Write(std::move(record), {}, ended);
-  }
+  if (mode_ == ProposalMode::kUnary) return client->Propose(command_, {}, ended);
+  std::string record;
+  record.reserve(sizeof(uint32_t) + command_.size());
+  AppendLittleEndian(static_cast<uint32_t>(command_.size()), &record);
+  record += command_;
+  client->Write(std::move(record), {}, ended);
 }
 
 void ProposalPutClient::Ended(uint64_t token, PutEnd end) {

@@ -1,5 +1,5 @@
 // A PutClient over quorate's own client library (quorate/proposal_client.h): a client of it for each lane, by unary
-// calls or by a stream.
+// calls to bench/host, or by a stream to quorate_service_host, whose records have a length before each command.
 //
 // That library calls back on its own threads; what ended there is handed to the thread that polls. The hand-over is
 // part of what is measured: a wake-up, which etcd's client, whose completion queue the polling thread itself empties,
@@ -12,6 +12,7 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -34,6 +35,7 @@ class ProposalPutClient final : public PutClient {
   void Ended(uint64_t token, PutEnd end);
 
   const ProposalMode mode_;
+  std::string command_;  // kept for its memory
   std::mutex mutex_;
   std::condition_variable some_;
   std::vector<std::pair<uint64_t, PutEnd>> ended_;  // guarded by mutex_

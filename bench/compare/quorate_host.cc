@@ -2,6 +2,9 @@
 // the same server, protocol, flags and hash map, no gRPC, and only the leader takes writes. It runs until it is killed.
 //
 // Each setting that bears on speed is a flag, and `compare --quorate-variant` measures several choices in one run.
+//
+// quorate_service_host is the same program with a ProposalService at the peers' port, as QuorumMember::OpenTcp has one.
+// It is a program of its own, because the service's libraries would count in this one's memory and start.
 #include <unistd.h>
 
 #include <atomic>
@@ -23,6 +26,9 @@
 #include "quorate/system.h"
 #include "quorate/transport_adapters.h"
 #include "support/flags.h"
+#ifdef QUORATE_HOST_HAS_SERVICE
+#include "service/client/socket_links.h"
+#endif
 
 namespace quorate::compare {
 namespace {
@@ -217,6 +223,9 @@ QuorumOptions OptionsOf(const QuorateFlags& flags) {
   dependencies.state_machine = &registers;
   dependencies.on_fault = [](const absl::Status& cause) { Require(cause); };
   const auto node = Required(QuorumNode::Create(std::move(options), std::move(dependencies)));
+#ifdef QUORATE_HOST_HAS_SERVICE
+  const auto proposals = Required(service::CreateService({.node = node.get()}, listener.get(), /*grpc=*/nullptr));
+#endif
   Require(listener->Start());
   Require(node->Start());
   TurnService service(flags, registers, node.get());

@@ -63,6 +63,13 @@ class RegisterSystem : public System {
     for (int node : nodes) ports.push_back(port(node, 0));
     return std::make_unique<TcpClient>(ports, NewRegisterWire);
   }
+
+  // A ProposalService is behind these.
+  [[nodiscard]] std::vector<int> PeerPorts(const std::vector<int>& nodes) const {
+    std::vector<int> ports;
+    for (int node : nodes) ports.push_back(port(node, 1));
+    return ports;
+  }
 };
 
 // Flags of a host, each with its value.
@@ -157,21 +164,30 @@ class QuorateGrpcPeersSystem final : public QuorateSystem {
   }
 };
 
-class QuorateGrpcSystem final : public QuorateSystem {
+class QuorateUnarySystem final : public QuorateSystem {
  public:
-  QuorateGrpcSystem(std::string program, ProposalMode mode, std::string folder, std::vector<int> ports, Tuning tuning)
-      : QuorateSystem(std::move(program), std::move(folder), std::move(ports), tuning), mode_(mode) {}
+  using QuorateSystem::QuorateSystem;
 
  protected:
-  // The service is behind the port of the peers.
   std::unique_ptr<PutClient> MakeClient(const std::vector<int>& nodes) const override {
-    std::vector<int> ports;
-    for (int node : nodes) ports.push_back(port(node, 1));
-    return std::make_unique<ProposalPutClient>(ports, mode_);
+    return std::make_unique<ProposalPutClient>(PeerPorts(nodes), ProposalMode::kUnary);
+  }
+};
+
+class QuorateStreamSystem final : public LibrarySystem {
+ public:
+  QuorateStreamSystem(std::string program, Clients clients, std::string folder, std::vector<int> ports, Tuning tuning)
+      : LibrarySystem({std::move(program)}, {}, std::move(folder), std::move(ports), tuning), clients_(clients) {}
+
+ protected:
+  std::unique_ptr<PutClient> MakeClient(const std::vector<int>& nodes) const override {
+    std::vector<int> ports = PeerPorts(nodes);
+    if (clients_ == Clients::kOne) ports.erase(std::unique(ports.begin(), ports.end()), ports.end());
+    return std::make_unique<ProposalPutClient>(ports, ProposalMode::kStream);
   }
 
  private:
-  const ProposalMode mode_;
+  const Clients clients_;
 };
 
 // Adds the settings to the contender's names, and to its host's flags.
@@ -268,16 +284,29 @@ Contender QuorateGrpcPeersContender(const std::string& programs) {
   return grpc;
 }
 
-Contender QuorateGrpcContender(const std::string& programs, ProposalMode mode) {
-  Contender grpc = RegisterHostContender(programs);
-  const bool unary = mode == ProposalMode::kUnary;
-  grpc.name = unary ? "quorate_unary" : "quorate_stream";
-  grpc.title = unary ? "quorate gRPC unary" : "quorate ProposalClient";
+Contender QuorateUnaryContender(const std::string& programs) {
+  Contender unary = RegisterHostContender(programs);
+  unary.name = "quorate_unary";
+  unary.title = "quorate gRPC unary";
   const std::string program = FirstExisting({programs + "/bench/host/register_host"});
-  grpc.make = [program, mode](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
-    return std::make_unique<QuorateGrpcSystem>(program, mode, std::move(folder), std::move(ports), tuning);
+  unary.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
+    return std::make_unique<QuorateUnarySystem>(program, std::move(folder), std::move(ports), tuning);
   };
-  return grpc;
+  return unary;
+}
+
+Contender QuorateStreamContender(const std::string& programs, Clients clients) {
+  Contender stream;
+  stream.name = clients == Clients::kOne ? "quorate_stream" : "quorate_streams";
+  stream.title = clients == Clients::kOne ? "quorate ProposalClient" : "quorate, a ProposalClient for each connection";
+  stream.commits_only = true;
+  const std::string program = FirstExisting({programs + "/bench/compare/quorate_service_host"});
+  if (program.empty())
+    stream.missing = "its host isn't built: cmake --build " + programs + " --target quorate_service_host";
+  stream.make = [program, clients](std::string folder, std::vector<int> ports, Tuning tuning) {
+    return std::make_unique<QuorateStreamSystem>(program, clients, std::move(folder), std::move(ports), tuning);
+  };
+  return stream;
 }
 
 }  // namespace quorate::compare

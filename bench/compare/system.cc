@@ -147,8 +147,9 @@ std::vector<Contender> AllContenders(const std::string& programs) {
           QuorateContender(programs),
           QuorateEachContender(programs),
           QuorateGrpcPeersContender(programs),
-          QuorateGrpcContender(programs, ProposalMode::kUnary),
-          QuorateGrpcContender(programs, ProposalMode::kStream)};
+          QuorateUnaryContender(programs),
+          QuorateStreamContender(programs, Clients::kOne),
+          QuorateStreamContender(programs, Clients::kOnePerConnection)};
 }
 
 }  // namespace quorate::compare

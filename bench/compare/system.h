@@ -116,8 +116,12 @@ Contender QuorateEachContender(const std::string& programs);
 Contender BaselineContender(const std::string& program);
 // bench/host, with gRPC instead of TCP between its members.
 Contender QuorateGrpcPeersContender(const std::string& programs);
-// bench/host, through quorate's own service and client library.
-Contender QuorateGrpcContender(const std::string& programs, ProposalMode mode);
+// bench/host, with a unary call over gRPC for each write.
+Contender QuorateUnaryContender(const std::string& programs);
+// QuorateContender's host, through ProposalClient::Write. The callers share one client, or as many as the other columns
+// have connections.
+enum class Clients { kOne, kOnePerConnection };
+Contender QuorateStreamContender(const std::string& programs, Clients clients);
 
 // The first of `paths` that is there; empty if none is.
 std::string FirstExisting(const std::vector<std::string>& paths);
