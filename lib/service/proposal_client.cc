@@ -21,12 +21,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/final_error.h"
 #include "base/retry.h"
 #include "base/succession.h"
 #include "base/voter_check.h"
 #include "quorate/status.h"
-#include "quorum/calls/refusals.h"
 #include "quorum/calls/write_session.h"
 #include "service/client/call_errors.h"
 #include "service/client/client_links.h"
@@ -55,9 +55,11 @@ constexpr absl::Duration kPauseMax = absl::Milliseconds(160);
 constexpr absl::Duration kStall = absl::Seconds(1);
 // Hints followed in a row without a pause. Two nodes that take each other for the leader shall not keep us busy.
 constexpr int kHopsMax = 3;
-// Callers whose writes have ended together tend to come back together. The first waits at most so long for the others,
-// so that they share one proposal again. A lone caller never waits.
-constexpr absl::Duration kReturnWait = absl::Microseconds(100);
+// Callers whose writes have ended together tend to come back together. The first waits for the others, so that they
+// share one proposal again. Many take longer than a few, and save more. A lone caller never waits.
+constexpr absl::Duration kReturnWaitPerCaller = absl::Microseconds(25);
+constexpr absl::Duration kReturnWaitMin = absl::Microseconds(100);
+constexpr absl::Duration kReturnWaitMax = absl::Microseconds(400);
 
 // A server, for as long as the client stays with it or calls wait at it. Guarded by the client's mutex.
 struct Target {
@@ -71,7 +73,8 @@ using TargetPtr = std::shared_ptr<Target>;
 
 struct Call {
   bool is_read = false;
-  std::vector<std::string> records;  // of a read: the query
+  std::vector<std::string> texts;
+  std::vector<absl::string_view> records;  // point into `texts`; of a read: the query
   size_t bytes = 0;
   ProposeOptions options;
   Instant deadline;
@@ -211,8 +214,8 @@ class ProposalClientImpl final : public ProposalClient {
   quorum::WriteSession session_{quorum::WriteSession::Caller::kRemote};  // guarded by mutex_
   Instant sends_at_ = Instant::Infinite();  // guarded by mutex_; of the earliest timer for SendWrites
   size_t returning_ = 0;  // guarded by mutex_; callers whose writes have ended, and who haven't written again
-  std::optional<Instant> first_return_;  // guarded by mutex_
-  absl::Status session_error_;           // guarded by mutex_; of the last attempt in the session
+  std::optional<Instant> returns_end_;  // guarded by mutex_; of the wait for them, once the first is back
+  absl::Status session_error_;          // guarded by mutex_; of the last attempt in the session
 };
 
 // ---- Calls -----------------------------------------------------------------------------------------
@@ -229,7 +232,7 @@ void ProposalClientImpl::ProposeAll(std::vector<std::string> records, const Prop
                        .done = std::move(done)});
   }
   auto call = std::make_shared<Call>();
-  call->records = std::move(records);
+  call->texts = std::move(records);
   call->options = options;
   call->proposed = std::move(done);
   Begin(std::move(call));
@@ -240,7 +243,7 @@ void ProposalClientImpl::Write(std::string record, const WriteOptions& options, 
     return done ? service::CallBack(done, std::move(bad)) : void();
   quorum::SessionWrite write{.terms = {options.host_version, options.frees_space},
                              .timeout = options.timeout,
-                             .done = service::WithOneResult(quorum::HeedingRefusal(std::move(done)))};
+                             .done = service::WithResultOrRefusal(std::move(done))};
   write.records.push_back(std::move(record));
   BeginWrite(std::move(write));
 }
@@ -248,7 +251,7 @@ void ProposalClientImpl::Write(std::string record, const WriteOptions& options, 
 void ProposalClientImpl::Read(std::string query, absl::Duration timeout, AnswerDone done) {
   auto call = std::make_shared<Call>();
   call->is_read = true;
-  call->records.push_back(std::move(query));
+  call->texts.push_back(std::move(query));
   call->options.timeout = timeout;
   call->options.idempotent = true;
   call->answered = done ? std::move(done) : AnswerDone([](const absl::StatusOr<ReadAnswer>&) {});
@@ -256,7 +259,8 @@ void ProposalClientImpl::Read(std::string query, absl::Duration timeout, AnswerD
 }
 
 void ProposalClientImpl::Begin(CallPtr call) {
-  for (const std::string& record : call->records) call->bytes += record.size();
+  call->records.assign(call->texts.begin(), call->texts.end());
+  for (const absl::string_view record : call->records) call->bytes += record.size();
   std::unique_lock<std::mutex> lock(mutex_);
   if (const absl::Status refusal = Admit(call->records.size(), call->bytes, call->options.timeout); !refusal.ok()) {
     lock.unlock();
@@ -300,7 +304,8 @@ void ProposalClientImpl::BeginWrite(quorum::SessionWrite write) {
   write.deadline = now + write.timeout;
   session_.Add(std::move(write));
   if (returning_ > 0) --returning_;
-  if (!first_return_.has_value()) first_return_ = now;
+  if (!returns_end_.has_value())
+    returns_end_ = now + std::clamp(kReturnWaitPerCaller * returning_, kReturnWaitMin, kReturnWaitMax);
   const Instant until = GatherUntil(now);
   const bool is_gathered = sends_at_ <= until && !session_.HasNext(now < until);
   lock.unlock();
@@ -308,11 +313,10 @@ void ProposalClientImpl::BeginWrite(quorum::SessionWrite write) {
 }
 
 Instant ProposalClientImpl::GatherUntil(Instant now) {
-  if (!first_return_.has_value()) return session_.BusyUntil();
-  if (returning_ > 0 && now < *first_return_ + kReturnWait)
-    return std::max(session_.BusyUntil(), *first_return_ + kReturnWait);
+  if (!returns_end_.has_value()) return session_.BusyUntil();
+  if (returning_ > 0 && now < *returns_end_) return std::max(session_.BusyUntil(), *returns_end_);
   returning_ = 0;
-  first_return_.reset();
+  returns_end_.reset();
   return session_.BusyUntil();
 }
 
@@ -343,7 +347,13 @@ void ProposalClientImpl::SendWrites() {
 
 CallPtr ProposalClientImpl::CallOf(const quorum::SessionProposal& proposal) {
   auto call = std::make_shared<Call>();
-  call->records = std::vector<std::string>(proposal.records.begin(), proposal.records.end());
+  // An attempt reads the records without the mutex, so it needs a copy.
+  absl::string_view copy = call->texts.emplace_back(absl::StrJoin(proposal.records, ""));
+  call->records = proposal.records;
+  for (absl::string_view& record : call->records) {
+    record = copy.substr(0, record.size());
+    copy.remove_prefix(record.size());
+  }
   call->options = {.timeout = proposal.timeout,
                    .idempotent = true,
                    .expected_epoch = proposal.terms.expected_epoch,
@@ -442,9 +452,8 @@ void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration l
   proposal.proposal_id = call->id;
   proposal.host_version = call->host_version;
   proposal.frees_space = attempt.frees_space;
-  const std::vector<absl::string_view> records(call->records.begin(), call->records.end());
   rpc_->Call(target, service::MethodOf(options_.group, "Propose"),
-             service::EncodePropose(proposal, records, !options_.forwarding), left + kUnaryGrace,
+             service::EncodePropose(proposal, call->records, !options_.forwarding), left + kUnaryGrace,
              [this, attempt](absl::StatusOr<std::string> reply) {
                OnResult<Proposed>(attempt, reply.ok() ? service::DecodeProposed(*reply) : reply.status());
              });

@@ -14,10 +14,9 @@ namespace {
 
 constexpr size_t kFramingBytes = 80;
 
-template <typename Text>
-size_t BytesOf(absl::Span<const Text> texts) {
+size_t BytesOf(absl::Span<const absl::string_view> texts) {
   size_t bytes = 0;
-  for (const Text& text : texts) bytes += text.size() + 8;
+  for (const absl::string_view text : texts) bytes += text.size() + 8;
   return bytes;
 }
 
@@ -54,10 +53,9 @@ std::shared_ptr<ProposalLink> ProposalLink::Open(transport::ByteStreamClient* cl
   return link;
 }
 
-bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeout_ms,
+bool ProposalLink::Propose(absl::Span<const absl::string_view> records, uint32_t timeout_ms,
                            std::optional<Epoch> expected_epoch, const std::optional<ProposalId>& proposal_id,
                            ProposedDone* done, absl::string_view proposer, bool frees_space, int32_t host_version) {
-  const std::vector<absl::string_view> views(records.begin(), records.end());
   std::unique_lock<std::mutex> lock(mutex_);
   if (down_ || retiring_) return false;
   WireProposal proposal;
@@ -68,7 +66,7 @@ bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeo
   proposal.proposer = proposer;
   proposal.frees_space = frees_space;
   proposal.host_version = host_version;
-  AppendStreamProposal(proposal, views, OpenMessage(BytesOf(records) + proposer.size()));
+  AppendStreamProposal(proposal, records, OpenMessage(BytesOf(records) + proposer.size()));
   queue_.Appended(proposal.id);
   open_[proposal.id] = {std::move(*done), nullptr, proposal_id.has_value() && !expected_epoch.has_value()};
   Pump(&lock);
@@ -148,7 +146,8 @@ void ProposalLink::TakeAnswers() {
     if (!out.status.ok()) continue;
     out.proposed.base_offset = wire.base_offset;
     out.proposed.epoch = wire.epoch;
-    for (const absl::string_view result : response_.ResultsOf(wire)) out.proposed.results.emplace_back(result);
+    const auto results = response_.ResultsOf(wire);
+    out.proposed.results = std::vector<std::string>(results.begin(), results.end());
   }
   for (WireAnswer& wire : response_.answers) {
     const auto found = open_.find(wire.id);

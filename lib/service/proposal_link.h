@@ -64,7 +64,7 @@ class ProposalLink final : public transport::ByteStreamHandler, public std::enab
       : no_forwarding_(no_forwarding), counters_(counters) {}
 
   // True: `done` was taken. False: the link is down or closing, and nothing happened.
-  bool Propose(absl::Span<const std::string> records, uint32_t timeout_ms, std::optional<Epoch> expected_epoch,
+  bool Propose(absl::Span<const absl::string_view> records, uint32_t timeout_ms, std::optional<Epoch> expected_epoch,
                const std::optional<ProposalId>& proposal_id, ProposedDone* done, absl::string_view proposer = {},
                bool frees_space = false, int32_t host_version = 0);
   bool Read(absl::string_view query, uint32_t timeout_ms, AnswerDone* done);

@@ -257,9 +257,10 @@ void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view 
   };
   // On a plain connection this member is anonymous itself, and the leader may be of an earlier release.
   if (!options_.tls.has_value()) proposer = {};
+  const std::vector<absl::string_view> records(submission.records.begin(), submission.records.end());
   if (link != nullptr &&
-      link->Propose(submission.records, WireMillis(submission.timeout), submission.expected_epoch,
-                    submission.proposal_id, &done, proposer, submission.frees_space, submission.host_version)) {
+      link->Propose(records, WireMillis(submission.timeout), submission.expected_epoch, submission.proposal_id, &done,
+                    proposer, submission.frees_space, submission.host_version)) {
     return;
   }
   StatusDetail detail;

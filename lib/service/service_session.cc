@@ -85,6 +85,7 @@ size_t ServiceSession::SubmitFrom(size_t first) {
                       proposal.host_version == head.host_version;
     if (next > first && !fits) break;
     const auto records = request_.RecordsOf(proposal);
+    if (next == first) submission.records.reserve(records.size());
     for (const absl::string_view record : records) submission.records.emplace_back(record);
     group.parts.push_back({proposal.id, proposal.record_count});
     group.bytes += proposal.bytes;

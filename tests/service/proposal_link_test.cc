@@ -24,11 +24,10 @@ class SlowLink final : public transport::ByteStreamClient, public transport::Byt
     link_ = ProposalLink::Open(this, Endpoint(), kStreamMethod, absl::Seconds(1), no_forwarding, &counters_);
   }
   bool Propose() {
-    const std::vector<std::string> records(1, "x");
     ProposedDone done = [this](const absl::StatusOr<Proposed>& result) {
       outcomes.push_back(OutcomeOf(result.status()));
     };
-    return link_->Propose(records, 5000, std::nullopt, std::nullopt, &done);
+    return link_->Propose({"x"}, 5000, std::nullopt, std::nullopt, &done);
   }
   bool Query() {
     AnswerDone done = [](const absl::StatusOr<ReadAnswer>&) {};

@@ -124,6 +124,21 @@ TEST_CASE("Writers that come back together share one proposal, and a lone one wa
   write(8);
   REQUIRE(answers.Wait().size() == 116);
   CHECK(client->counters().sent == sent + 1);
+
+  // The wait for writers that stay away grows with their number, up to a bound.
+  for (const auto& [writers, micros] : {std::pair(2, 100), std::pair(9, 200), std::pair(40, 400)}) {
+    CAPTURE(writers);
+    const size_t all = answers.come() + static_cast<size_t>(writers);
+    client->Write("x", patient, [&, count = writers](const absl::StatusOr<std::string>&) { write(count); });
+    executor.RunFor(absl::Milliseconds(1));
+    REQUIRE(testing::WaitUntil([&] { return answers.come() == all; }, absl::Minutes(1)));
+    const uint64_t sent_before = client->counters().sent;
+    write(1);
+    executor.RunFor(absl::Microseconds(micros - 1));
+    CHECK(client->counters().sent == sent_before);
+    executor.RunFor(absl::Microseconds(1));
+    REQUIRE(answers.Wait().back().ok());
+  }
 }
 
 TEST_CASE("The records of one proposal stand together, and have a result each") {

@@ -42,11 +42,4 @@ void quorum::HeedRefusal(absl::StatusOr<Proposed>* written) {
   }
 }
 
-WriteDone quorum::HeedingRefusal(WriteDone done) {
-  if (!done) return nullptr;
-  return [done = std::move(done)](absl::StatusOr<std::string> result) mutable {
-    std::move(done)(result.ok() ? ResultOrRefusal(*std::move(result)) : result.status());
-  };
-}
-
 }  // namespace quorate

@@ -18,8 +18,6 @@ namespace quorate::quorum {
 void EncodeRefusal(const absl::Status& refusal, std::string* result);
 // Decodes the result of a write that has one record.
 void HeedRefusal(absl::StatusOr<Proposed>* written);
-// Likewise, for a callback that may be null.
-WriteDone HeedingRefusal(WriteDone done);
 
 }  // namespace quorate::quorum
 

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "quorum/calls/refusals.h"
 #include "service/by_key/all_partitions.h"
 #include "service/by_key/key_router.h"
 #include "service/client/call_errors.h"
@@ -32,7 +31,7 @@ class TopicClient final : public ProposalClient {
                  .timeout = options.timeout,
                  .frees_space = options.frees_space,
                  .host_version = options.host_version,
-                 .done = WithOneResult(quorum::HeedingRefusal(std::move(done)))};
+                 .done = WithResultOrRefusal(std::move(done))};
     call.records.push_back(std::move(record));
     router_->Call(std::move(call));
   }

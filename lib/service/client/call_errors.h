@@ -21,6 +21,7 @@
 #include "quorate/status.h"
 #include "quorate/write_options.h"
 #include "quorum/calls/call_rules.h"
+#include "quorum/calls/refusals.h"
 
 namespace quorate::service {
 
@@ -71,6 +72,14 @@ inline auto WithOneResult(WriteDone done) {
     if (!done) return;
     if (!written.ok()) return std::move(done)(written.status());
     std::move(done)(std::move(written->results.front()));
+  };
+}
+
+// Likewise for a client, which gets a refusal of the state machine as a result.
+inline auto WithResultOrRefusal(WriteDone done) {
+  return [done = WithOneResult(std::move(done))](absl::StatusOr<Proposed> written) mutable {
+    quorum::HeedRefusal(&written);
+    done(std::move(written));
   };
 }
 
