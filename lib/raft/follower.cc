@@ -126,7 +126,7 @@ void Following::On(const Message& message, const FetchResponse& response) {
                        state_.log.durable_end().value(), ", and replica ", state_.config.self.ToString(),
                        " has acknowledged more. Either another process with this identity runs, and this "
                        "directory is a copy of its: the leader's log says from where it is connected, and "
-                       "docs/manual/operations.md how to open a copy by itself. Or the disk lost data, or an old "
+                       "docs/manual/backup.md how to open a copy by itself. Or the disk lost data, or an old "
                        "copy was put back: format the directory anew and join as a new replica"));
     case PeerError::kNotLeader:
     case PeerError::kShuttingDown:

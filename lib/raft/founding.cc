@@ -176,7 +176,8 @@ std::string FoundingSurvey::Describe() const {
   }
   if (OnlyJoins()) {
     return "it is empty, and its setting 'founding' says never to found a quorum: check the path of its directory, or "
-           "start the nodes that have the records. A new quorum needs one start with the setting 'all'";
+           "start the nodes that have the records. Only a quorum that has never had any needs one start with "
+           "the setting 'all'";
   }
   if (silent.empty()) return "";
   if (state_.is_restoring()) {

@@ -438,7 +438,8 @@ std::string History::DescribeBlankVoters() const {
       (blank.size() >= BlankVotersThatBlock(voters) || (replaced > 0 && voters.size() - blank.size() < majority))) {
     return absl::StrCat(
         "too many voters (", who,
-        ") started empty although the quorum exists, so committed records may be lost: bring their disks back, or ",
+        ") started empty although the quorum exists, so committed records may be lost: check that their volumes are "
+        "mounted, bring their disks back, or ",
         recover);
   }
   return absl::StrCat(who,

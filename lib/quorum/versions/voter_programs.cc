@@ -293,7 +293,8 @@ std::string VoterPrograms::FindObstacle() const {
     return node + " hasn't said yet whether it has it";
   }
   if (context_.core->level().committed < kVersionsLevel)
-    return absl::StrCat("it needs quorum level ", kVersionsLevel, ", which all members must know, and none may hold");
+    return absl::StrCat("it needs quorum level ", kVersionsLevel,
+                        ", which all members must know, and no level_max may hold back");
   if (context_.core->committed_voters() != nullptr) return "the voters are changing";
   if (StanceByRoom(next()) != Stance::kHas) return "this node's database hasn't said yet whether it has the room";
   return std::string(calls_.CheckRoom(program_->TextOf(next()).size(), /*frees_space=*/false).message());

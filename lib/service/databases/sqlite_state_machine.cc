@@ -42,7 +42,7 @@ absl::Status InspectSqliteSetUp(sqlite3* db, const SqliteOptions& options, Opene
     opened->warnings.emplace_back(
         "SQLite: this program has no migrations, so nothing guards its records: one that fails keeps its earlier "
         "statements, an error that ApplyRecord returns halts every member, and SQL sees each member's own clock and "
-        "random numbers. Add a first migration, which may be empty (docs/manual/upgrade.md)");
+        "random numbers. Add a first migration, which may be empty (docs/manual/reference/upgrades.md)");
   }
   auto settings = databases::DescribeSqlSettings(db);
   if (!settings.ok()) return settings.status();
