@@ -47,6 +47,24 @@ def measure(made: Service, factor: int, seconds: int) -> list[str]:
     return [f"at {factor} times the capacity, {fault}" for holds, fault in checks if not holds]
 
 
+def measure_all(made: Service, factors: list[int], seconds: int) -> None:
+    for node in IDS:
+        made.fault(node, "apply_sleeps", min(made.partitions, CORES) * 1_000_000 // CAPACITY)
+    faults = []
+    for factor in factors:
+        faults += measure(made, factor, seconds)
+        made.await_in_sync()
+    for node in IDS:
+        made.fault(node, "apply_sleeps", 0)
+    require(not faults, "; ".join(faults))
+
+
+def restart(made: Service, node: int, program: str) -> None:
+    made.stop(node)
+    made.launch(node, program=program).must()
+    made.await_in_sync()
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("quorate")
@@ -55,18 +73,19 @@ def main() -> None:
     parser.add_argument("--partitions", type=int, default=1000)
     parser.add_argument("--factors", nargs="+", type=int, default=(2, 10))
     parser.add_argument("--seconds", type=int, default=60)
+    parser.add_argument("--old", help="entry_point of the last release: two processes run it, and then one")
     options = parser.parse_args()
     for kind in options.kinds:
-        with service(kind, options.quorate, options.program) as made:
+        with service(kind, options.quorate, options.old or options.program) as made:
             made.partitions = 1 if kind == "member" else options.partitions
             made.found()
-            for node in IDS:
-                made.fault(node, "apply_sleeps", min(made.partitions, CORES) * 1_000_000 // CAPACITY)
-            faults = []
-            for factor in options.factors:
-                faults += measure(made, factor, options.seconds)
-                made.await_in_sync()
-            require(not faults, "; ".join(faults))
+            if options.old:
+                leader, first, second = made.leader_first()
+                restart(made, first, options.program)
+                measure_all(made, options.factors, options.seconds)
+                restart(made, second, options.program)
+                restart(made, leader, options.old)  # so that the new release leads a lone quorum too
+            measure_all(made, options.factors, options.seconds)
 
 
 if __name__ == "__main__":
