@@ -452,7 +452,7 @@ void Engine::Flush() {
     calls_.ExpireCalls();
     feed_.FeedSink(/*is_awaited=*/any_member_.has_writes());
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
-    calls_.admission().AfterEvents(feed_.reached(), any_member_.lag().pay_down());
+    calls_.admission().AfterEvents(feed_.reached(), any_member_.lag().pay_down(), any_member_.lag().recent_cost());
     UpdateLeadership();
     catch_up_.AfterEvents();
     any_member_.lag().AfterEvents(catch_up_);

@@ -106,7 +106,8 @@ class Engine final {
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
   AnyMember& any_member() { return any_member_; }
-  [[nodiscard]] Tenancy* tenancy() const { return context_.tenancy; }  // any thread
+  [[nodiscard]] Tenancy* tenancy() const { return context_.tenancy; }   // any thread
+  void NoteWork(int64_t nanos) { calls_.admission().NoteWork(nanos); }  // from the apply thread
   // Before Start: as SnapshotSchedule::ScaleWithState.
   void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }
 

@@ -626,6 +626,7 @@ void HostNode::BetweenCalls(Offset end, bool is_inside_batch) {
 }
 
 void HostNode::Worked(Instant began, Instant ended) {
+  engine_->NoteWork(ended.nanos() - began.nanos());
   if (Tenancy* const host = engine_->tenancy()) host->NoteWork(ended, ended - began);
 }
 

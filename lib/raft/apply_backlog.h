@@ -50,6 +50,9 @@ class ApplyBacklog {
   [[nodiscard]] absl::Duration Lag(Instant now) const {
     return round_.has_value() ? std::max(previous_, now - round_->began) : absl::ZeroDuration();
   }
+  // How long the round before the present one took; zero if no records wait. One slow record doesn't show while it
+  // runs.
+  [[nodiscard]] absl::Duration LastingLag() const { return round_.has_value() ? previous_ : absl::ZeroDuration(); }
   // When the lag reaches `lag` unless the round ends. That may be in the past.
   [[nodiscard]] Instant Reaches(absl::Duration lag) const {
     if (!round_.has_value()) return Instant::Infinite();

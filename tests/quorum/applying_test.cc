@@ -175,9 +175,10 @@ TEST_CASE("M-73: the window opens within a few rounds on a long link, or for a s
     const Workload limit = window.Limit();
     const int64_t records = i == 0 ? 1 : std::min({limit.records, limit.bytes / 1000, int64_t{1000}});
     Window::Trip trip = window.Append(now, {records, 1000 * records});
-    window.Commit(is_link ? now + round : now, trip);
+    const Instant committed = is_link ? now + round : now;
+    window.Commit(committed, {committed}, trip);
     now = now + round;
-    window.Finish(now, trip);
+    window.Finish({now}, trip);
     if (i >= (is_link ? 4 : 8)) CHECK(records == 1000);
   }
 }
@@ -190,8 +191,8 @@ TEST_CASE("M-175: the batches of stuck groups leave a host's window to the other
   const Instant later = start + absl::Milliseconds(300);
   CHECK(window.Measure(later).room().is_positive());
   window.Append(later, {1, 1});
-  window.Commit(later, stuck);
-  window.Finish(later, stuck);
+  window.Commit({later}, stuck);
+  window.Finish({later}, stuck);
   CHECK(window.Measure(later).open.records == 1);
 }
 

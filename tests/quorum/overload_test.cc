@@ -140,6 +140,31 @@ TEST_CASE("M-73: an overloaded leader waits for followers that are a little slow
   CHECK(std::ranges::any_of(trio.NodeOf(trio.leader).Describe().problems, names_a_follower));
 }
 
+TEST_CASE("M-73: a follower refuses the writes that it can't apply in time", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(5));
+  const int follower = trio.leader % 3 + 1;
+  trio.ThreadOf(follower).SlowDown(absl::Milliseconds(200));
+  for (int write = 0; write < 400; ++write, trio.RunFor(absl::Milliseconds(50))) {
+    trio.Write(trio.leader);
+    if (write >= 300) trio.NodeOf(follower).Write({.records = {"1"}, .timeout = absl::Seconds(1)}, trio.others.Next());
+  }
+  trio.RunFor(absl::Seconds(5));
+  CHECK(trio.writes.succeeded == 400);
+  CHECK(trio.others.refused == 100);
+}
+
+TEST_CASE("M-73: one slow record fails no write at a follower", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(1));
+  const int follower = trio.leader % 3 + 1;
+  trio.ThreadOf(follower).SlowDown(absl::Seconds(8));
+  trio.Write(trio.leader);
+  trio.RunFor(absl::Seconds(4));
+  trio.ThreadOf(follower).SlowDown(absl::Milliseconds(1));
+  for (int write = 0; write < 60; ++write, trio.RunFor(absl::Milliseconds(100))) trio.Write(follower);
+  trio.RunFor(absl::Seconds(1));
+  CHECK(trio.writes.succeeded == 61);
+}
+
 TEST_CASE("M-73: an overloaded leader lets its followers catch up after all have stalled", "[quorum][overload]") {
   TimedTrio trio(absl::Milliseconds(120));
   trio.ThreadOf(trio.leader).SlowDown(absl::Milliseconds(40));

@@ -41,6 +41,8 @@ simulator_test(simulator_disasters TIMEOUT 900 ARGUMENTS --seeds 1..40 --disaste
 simulator_test(simulator_disasters_long TIMEOUT 900 ARGUMENTS --seeds 1..${QUORATE_SIMULATOR_SEEDS} --disasters)
 simulator_test(simulator_slow TIMEOUT 900 ARGUMENTS --seeds 1..12 --slow)
 simulator_test(simulator_load TIMEOUT 900 ARGUMENTS --seeds 1..6 --load)
+simulator_test(simulator_load_at_new_leader TIMEOUT 900 ARGUMENTS --seeds 1100..1100 --load)
+simulator_test(simulator_load_at_followers TIMEOUT 900 ARGUMENTS --seeds 1404..1404 --load)
 simulator_test(simulator_full TIMEOUT 900 ARGUMENTS --seeds 1..30 --full)
 simulator_test(simulator_full_in_burst TIMEOUT 900 ARGUMENTS --seeds 353..353 --full)
 simulator_test(simulator_full_behind_snapshot TIMEOUT 900 ARGUMENTS --seeds 20821001357..20821001357 --full)

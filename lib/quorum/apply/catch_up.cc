@@ -26,7 +26,8 @@ bool CatchUp::HasReachedGoal() {
 }
 
 // Callers with short timeouts come as soon as a member is ready, so it waits for as long as the rounds get shorter. The
-// rest is then its leader's own backlog, which it can't see.
+// rest is then its leader's own backlog, which it can't see. One longer round proves nothing, because the leader's
+// rests come unevenly.
 bool CatchUp::HasClosedGap() {
   constexpr absl::Duration kCaughtUpRound = absl::Milliseconds(400);
   const raft::Core& core = *context_.core;
@@ -35,7 +36,11 @@ bool CatchUp::HasClosedGap() {
   if (feed_.reached() < std::min(*goal_, committed)) return false;
   const Instant now = context_.Now();
   const absl::Duration round = now - std::exchange(goal_set_at_, now);
-  const bool has_settled = round >= std::exchange(last_round_, round) && round < kApplyLagMax;
+  if (round < shortest_round_) {
+    shortest_round_ = round;
+    shortest_at_ = now;
+  }
+  const bool has_settled = round < kApplyLagMax && now - shortest_at_ >= kApplyLagMax;
   goal_ = committed;
   return feed_.reached() >= committed || round <= kCaughtUpRound || has_settled;
 }

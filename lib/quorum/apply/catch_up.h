@@ -32,7 +32,7 @@ class CatchUp {
   // The applied state is being replaced.
   void BeginAgain() {
     has_state_ = is_done_ = false;
-    last_round_ = absl::InfiniteDuration();
+    shortest_round_ = absl::InfiniteDuration();
     goal_.reset();
     backlog_ = {};
     round_end_ = {};
@@ -43,6 +43,7 @@ class CatchUp {
   [[nodiscard]] std::string Describe() const;
   // How long committed records wait to be applied; zero until the member has the state.
   [[nodiscard]] absl::Duration Lag() const { return backlog_.Lag(context_.Now()); }
+  [[nodiscard]] absl::Duration LastingLag() const { return backlog_.LastingLag(); }
 
  private:
   void MeasureLag();
@@ -56,7 +57,8 @@ class CatchUp {
   bool is_done_ = false;
   std::optional<Offset> goal_;
   Instant goal_set_at_;
-  absl::Duration last_round_ = absl::InfiniteDuration();  // the time for the goal before
+  absl::Duration shortest_round_ = absl::InfiniteDuration();  // a round is the time for one goal
+  Instant shortest_at_;
   raft::ApplyBacklog backlog_;
   Offset round_end_;  // of `backlog_`, so that only the start of a round reads the clock
 };

@@ -147,7 +147,7 @@ void AnyMember::Step() {
   do {
     desk_.SendResults([this](CallAttempt attempt, SideResult result) { caller_.OnResult(attempt, std::move(result)); });
     writes_.Send(caller_.WouldWait());
-    caller_.Step();
+    caller_.Step(lag_.own_wait());
   } while (desk_.has_results() || writes_.IsDue());
   writes_.Complete();
 }

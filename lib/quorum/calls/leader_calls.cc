@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "raft/apply_backlog.h"
 
 namespace quorate::quorum {
 namespace {
@@ -168,7 +169,7 @@ void LeaderCaller::PeerConnected(NodeId peer) {
   if (peer == leader_) leader_ = kNoNode;
 }
 
-void LeaderCaller::Step() {
+void LeaderCaller::Step(absl::Duration apply_wait) {
   is_gathering_ = false;
   if (calls_.empty()) return;
   const Instant now = context_.Now();
@@ -202,7 +203,30 @@ void LeaderCaller::Step() {
   if (bound_calls_ > 0) FailOutsideEpoch();
   if (unsent_.empty()) return;
   if (context_.stopping) return FailUnsent(local_.Refusal());
-  if (leader != kNoNode) leader == context_.options.self.id ? ServeHere(now) : SendToLeader(now);
+  if (leader == kNoNode) return;
+  if (leader == context_.options.self.id) return ServeHere(now);
+  if (apply_wait >= raft::kBusyLag / 2) HoldHastyWrites(now, apply_wait);
+  if (!unsent_.empty()) SendToLeader(now);
+}
+
+// M-73: a write also waits for this member's state machine, which the leader's admission doesn't see. A write that is
+// in doubt goes on, because it may have been applied already.
+void LeaderCaller::HoldHastyWrites(Instant now, absl::Duration apply_wait) {
+  absl::Status refusal;
+  std::erase_if(unsent_, [&](uint64_t id) {
+    Pending& call = calls_.at(id);
+    if (call.kind != CallKind::kPropose || call.refusals < call.attempts) return false;
+    if (3 * apply_wait <= 2 * (call.deadline - now)) return false;
+    if (refusal.ok()) {
+      refusal = MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                          absl::StrCat("node ", context_.options.self.id.value(),
+                                       " can't apply the write in time: its committed records wait for ",
+                                       absl::ToInt64Milliseconds(apply_wait), " ms"));
+    }
+    call.last_refusal = refusal;
+    WakeAt(id, call, call.backoff.Next(now, call.deadline, call.timeout));
+    return true;
+  });
 }
 
 void LeaderCaller::ServeHere(Instant now) {

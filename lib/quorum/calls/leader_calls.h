@@ -107,8 +107,8 @@ class LeaderCaller {
   void Receive(const SideMessage& message);
   void OnResult(CallAttempt attempt, SideResult result);
   void PeerConnected(NodeId peer);
-  // Sends what is due, and fails what is overdue.
-  void Step();
+  // Sends what is due, and fails what is overdue. Committed records wait `apply_wait` to be applied here.
+  void Step(absl::Duration apply_wait);
   void FailAll(const absl::Status& why);
   [[nodiscard]] bool empty() const { return calls_.empty(); }
   [[nodiscard]] Instant NextDeadline() const;
@@ -138,6 +138,7 @@ class LeaderCaller {
   void LeaveWire(Pending& call);
   void Requeue(uint64_t id, Pending& call);
   void ServeHere(Instant now);
+  void HoldHastyWrites(Instant now, absl::Duration apply_wait);
   void SendToLeader(Instant now);
   void FailUnsent(const absl::Status& why);
   void FailOutsideEpoch();

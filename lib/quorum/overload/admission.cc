@@ -15,9 +15,10 @@ constexpr char kOverloadedProblem[] = "overloaded";
 constexpr int64_t kBytesPerBatch = 128;  // for its header and its messages
 constexpr size_t kRefusalsPerTurn = 256;
 constexpr absl::Duration kHeldLong = absl::Seconds(1);
-constexpr absl::Duration kCalmAfter = absl::Seconds(1);
+constexpr absl::Duration kCalmAfter = Episode::kCalmAfter;
 constexpr absl::Duration kLookAtHeldEvery = absl::Milliseconds(500);
-// A slow leader has handed over by then (raft/slow_leader.h).
+// A slow leader hands over between these two (raft/slow_leader.h).
+constexpr absl::Duration kHandOverTime = absl::Seconds(3);
 constexpr absl::Duration kOverloadLastsAfter = absl::Seconds(4);
 constexpr absl::Duration kWayBack = absl::Milliseconds(100);
 // After so long, no majority takes records, for example because its disks are full.
@@ -42,12 +43,15 @@ bool Admission::MayAppend() {
   if (proposals_.has_promises()) return true;
   retry_at_ = Instant::Infinite();
   room_ = OwnRoom();
-  if (room_.is_positive() && context_.tenancy != nullptr) {
+  const bool asks_host = room_.is_positive() && context_.tenancy != nullptr;
+  if (asks_host) {
     const Workload on_host = RoomOnHost();
     room_ = {std::min(room_.records, on_host.records), std::min(room_.bytes, on_host.bytes)};
   }
   if (room_.is_positive()) return true;
   if (!episode_.has_value()) episode_ = Episode{now_, now_};
+  // One of a thousand groups gets too few proposals to see that an overload lasts.
+  if (asks_host) episode_->began = std::min(episode_->began, shared()->NoteHeld(now_));
   proposals_.HoldQueued([this](const ProposalWaiter& waiter) { return RefusalTime(waiter); });
   return false;
 }
@@ -74,27 +78,36 @@ bool Admission::FirstFits() const {
   return Fits(first, {static_cast<int64_t>(first.record_count), static_cast<int64_t>(first.bytes)});
 }
 
+bool Admission::Rests(Instant until) {
+  if (now_ < until) retry_at_ = until;
+  return now_ < until;
+}
+
+// The records of earlier leaders from `applied` on.
+int64_t Admission::Inherited(Offset applied) const {
+  return std::max<int64_t>(context_.core->epoch_start() - applied, 0);
+}
+
 // A full window opens when it is half empty. Its next batch then keeps a follower of similar speed long enough to say
 // that it is busy, which is all that a leader learns about the costs of one of release 1.0.
 Workload Admission::OwnRoom() {
-  if (const Instant until = std::max(rest_.until(), shared() == nullptr ? Instant() : shared()->rests_until());
-      now_ < until) {
-    retry_at_ = until;
-    return {};
-  }
+  if (Rests(rest_.until())) return {};
   if (batches_.empty()) window_.ForgetIfIdle(now_);
   if (committed_ < batches_.size() && now_ - batches_[committed_].trip.appended_at > kUncommittedMax) return {};
   const Workload limit = Limit();
   is_full_ = is_full_ ? !open_.IsWithinHalfOf(limit) : !(limit - open_).is_positive();
-  own_ = {open_, window_.cost()};
+  // All callers repeat their writes at a new leader at once, before it has finished a batch of its own.
+  own_ = {open_ + Workload{Inherited(applied_), 0}, window_.has_pace() ? window_.cost() : recent_cost_.At(now_)};
   // An empty window admits any one proposal, because only that can show that the pace has improved.
   return is_full_ || (!batches_.empty() && !FirstFits()) ? Workload() : limit - open_;
 }
 
 Workload Admission::RoomOnHost() {
+  if (Rests(shared()->rests_until())) return {};
   const bool has_turn = context_.turns.Has(Work::kWindow);
   const bool has_queue = has_turn || context_.tenancy->resources().IsAwaited(Work::kWindow);
-  if (!has_queue && !shared()->has_many_groups()) return Workload::Unlimited();
+  // After a rest, no group has unfinished batches, and the first few would take a whole window each.
+  if (!has_queue && !shared()->has_many_groups() && !shared()->PaysDown(now_)) return Workload::Unlimited();
   const SharedWindow::Level host = shared()->Measure(now_);
   // A group that has just been much quicker than the others doesn't share what they wait for.
   if (slower_trip_ < host.lasting / 16 && now_ - window_.finished_at() < absl::Seconds(host.lasting / 4))
@@ -142,7 +155,9 @@ void Admission::NoteSkipped(Offset end, int64_t records) {
   if (shared() != nullptr) batch->ticket.trip.left.records -= records;
 }
 
-void Admission::AfterEvents(Offset applied, const PayDown& pay_down) {
+void Admission::AfterEvents(Offset applied, const PayDown& pay_down, const RecentCost& recent_cost) {
+  const Offset applied_before = std::exchange(applied_, applied);
+  recent_cost_ = recent_cost;
   share_ = pay_down.share();
   if (overload_ends_at_.is_infinite()) {
     awaited_ = pay_down.awaited();
@@ -153,40 +168,47 @@ void Admission::AfterEvents(Offset applied, const PayDown& pay_down) {
   context_.turns.End(Work::kWindow);
   if (batches_.empty() && !episode_.has_value()) return;
   if (context_.core->role() != ReplicaRole::kLeader || context_.core->epoch() != epoch_) return Reset();
-  if (!batches_.empty()) FinishBatches(applied);
+  if (!batches_.empty()) FinishBatches(applied_before);
   if (!episode_.has_value()) return;
   const Instant now = context_.Now();
   if (proposals_.has_held()) RefuseLateProposals(now);
   if (now >= overload_ends_at_) ClearOverload();
-  if (now - episode_->held_at >= kCalmAfter) episode_.reset();
+  const bool has_served_all = !is_overloaded() && !proposals_.has_queued();
+  if (has_served_all || now - episode_->held_at >= kCalmAfter) episode_.reset();
 }
 
-void Admission::FinishBatches(Offset applied) {
+void Admission::FinishBatches(Offset applied_before) {
   const Offset committed = context_.core->high_watermark();
   if (committed < batches_.front().end) return;
   const Instant now = context_.Now();
   SharedWindow* const host = shared();
+  const Window::Step step{now, worked_ns_.load(std::memory_order_relaxed)};
+  if (committed_ == 0) last_step_ = step;
   for (; committed_ < batches_.size() && batches_[committed_].end <= committed; ++committed_) {
-    window_.Commit(now, batches_[committed_].trip);
-    if (host != nullptr) host->Commit(now, batches_[committed_].ticket);
+    window_.Commit(now, last_step_, batches_[committed_].trip);
+    if (host != nullptr) host->Commit({now, last_step_.worked_ns}, batches_[committed_].ticket);
   }
+  if (applied_ != applied_before) last_step_ = step;
+  window_.FinishInherited(Inherited(applied_before) - Inherited(applied_));
   auto batch = batches_.begin();
-  for (; committed_ > 0 && batch->end <= applied; ++batch, --committed_) {
+  for (; committed_ > 0 && batch->end <= applied_; ++batch, --committed_) {
     open_ = open_ - batch->trip.left;
     if (episode_.has_value()) {
-      // One stall is no lasting overload, so the episode begins anew after it. The wait for a host's turn is no stall.
+      // One stall is no lasting overload, so a young episode begins anew after it. The wait for a host's turn is no
+      // stall.
       const Instant awaited_since = std::max(window_.finished_at(), batch->trip.appended_at);
-      if (now - awaited_since > absl::Seconds(std::max(1.0, 4 * window_.took()))) episode_ = Episode{now, now};
+      const bool was_stall = now - awaited_since > absl::Seconds(std::max(1.0, 4 * window_.took()));
+      if (was_stall && awaited_since - episode_->began < kOverloadLastsAfter) episode_ = Episode{now, now};
       if (window_.finished_at() < episode_->began) proposals_.ReleaseHeld();
     }
     if (share_ < 1) rest_.Charge(now, now - std::max(batch->trip.committed_at, window_.finished_at()), share_);
-    window_.Finish(now, batch->trip);
+    window_.Finish(step, batch->trip);
     slower_trip_ = std::max(window_.took(), batch->trip.took_before);
-    if (host != nullptr) host->Finish(now, batch->ticket);
+    if (host != nullptr) host->Finish(step, batch->ticket);
   }
-  if (committed_ > 0 && batch->end - applied < batch->trip.left.records) {
+  if (committed_ > 0 && batch->end - applied_ < batch->trip.left.records) {
     const Workload left = batch->trip.left;
-    const int64_t records = left.records - (batch->end - applied);
+    const int64_t records = left.records - (batch->end - applied_);
     const Workload part{records, left.bytes * records / left.records};
     open_ = open_ - part;
     window_.Advance(batch->trip, part);
@@ -214,7 +236,7 @@ Instant Admission::RefusalTime(const ProposalWaiter& waiter) const {
   const Instant last = waiter.deadline + -std::min(timeout / 10, kWayBack);
   if (!batches_.empty() && window_.finished_at() < episode_->began) return last;
   const Instant early = waiter.deadline + -std::min(timeout * 0.7, absl::Seconds(2.5 * window_.Span()));
-  const Instant lasts_from = episode_->began + std::min(timeout * 0.8, kOverloadLastsAfter);
+  const Instant lasts_from = episode_->began + (timeout < kHandOverTime ? timeout * 0.9 : kOverloadLastsAfter);
   return std::min(std::max(early, lasts_from), last);
 }
 

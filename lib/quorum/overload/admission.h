@@ -7,10 +7,11 @@
 // *held* in the queue. A held proposal is refused once it has too little time left. It was never in the log, so its
 // outcome is known.
 //
-// Only the engine's strand may use this class.
+// Only the engine's strand may use this class, but for NoteWork.
 #ifndef QUORATE_QUORUM_OVERLOAD_ADMISSION_H_
 #define QUORATE_QUORUM_OVERLOAD_ADMISSION_H_
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -38,8 +39,10 @@ class Admission {
   void NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch);
   // So many records of the batch that ends at `end` cost the state machine nothing, and so say nothing about its pace.
   void NoteSkipped(Offset end, int64_t records);
+  // The apply thread calls it after each call of the state machine.
+  void NoteWork(int64_t nanos) { worked_ns_.fetch_add(nanos, std::memory_order_relaxed); }
   // Call it after every few events, with the state machine's position.
-  void AfterEvents(Offset applied, const PayDown& pay_down);
+  void AfterEvents(Offset applied, const PayDown& pay_down, const RecentCost& recent_cost);
   [[nodiscard]] bool is_overloaded() const { return !overload_ends_at_.is_infinite(); }
   [[nodiscard]] Instant NextDeadline() const;
   // The leadership has ended.
@@ -50,11 +53,6 @@ class Admission {
     Offset end;
     Window::Trip trip;
     SharedWindow::Ticket ticket = {};
-  };
-  // A time in which proposals are held again and again.
-  struct Episode {
-    Instant began;
-    Instant held_at;
   };
   // What precedes the next batch.
   struct Ahead {
@@ -68,9 +66,11 @@ class Admission {
   [[nodiscard]] Workload Limit() const;
   [[nodiscard]] bool Fits(const ProposalWaiter& waiter, Workload batch) const;
   [[nodiscard]] bool FirstFits() const;
+  [[nodiscard]] int64_t Inherited(Offset applied) const;
+  bool Rests(Instant until);
   Workload OwnRoom();
   Workload RoomOnHost();
-  void FinishBatches(Offset applied);
+  void FinishBatches(Offset applied_before);
   [[nodiscard]] Instant RefusalTime(const ProposalWaiter& waiter) const;
   void RefuseLateProposals(Instant now);
   void ReportOverload(Instant now);
@@ -83,6 +83,10 @@ class Admission {
   std::vector<OpenBatch> batches_;  // oldest first
   size_t committed_ = 0;            // of those
   Workload open_;
+  Offset applied_;
+  std::atomic<int64_t> worked_ns_{0};
+  Window::Step last_step_;  // while a batch is committed
+  RecentCost recent_cost_;
   // As of the last MayAppend.
   Instant now_;
   Workload room_;

@@ -27,12 +27,9 @@ constexpr double kSpareShare = 0.5;
 
 void Lag::AfterEvents(const CatchUp& catch_up) {
   const raft::Core& core = *context_.core;
-  if (const bool works = feed_.finished() < core.high_watermark(); works != is_working_) {
-    const Instant now = context_.Now();
-    busy_share_ = BusyShare(now);
-    share_at_ = now;
-    is_working_ = works;
-  }
+  const bool works = feed_.finished() < core.high_watermark();
+  if (works != is_working_ || feed_.reached() != measured_end_) MeasureWork(works);
+  own_wait_ = catch_up.LastingLag();
   has_state_ = catch_up.has_state();
   if (std::exchange(epoch_, core.epoch()) != core.epoch()) {
     sent_ = {};
@@ -47,6 +44,15 @@ void Lag::AfterEvents(const CatchUp& catch_up) {
   const Instant now = context_.Now();
   NotePassage(now);
   if (now - watched_at_ >= kLagStep) WatchFollowers(now);
+}
+
+void Lag::MeasureWork(bool works) {
+  const Instant now = context_.Now();
+  const int64_t records = feed_.reached() - std::exchange(measured_end_, feed_.reached());
+  if (is_working_ && records > 0) recent_cost_.Note(share_at_, now, records);
+  busy_share_ = BusyShare(now);
+  share_at_ = now;
+  is_working_ = works;
 }
 
 double Lag::BusyShare(Instant now) const {
@@ -89,6 +95,7 @@ void Lag::Receive(const SideMessage& message) {
   }
   if (!in.ok() || note.reached < Offset(0) || note.reached > context_.core->log_end().end) return;
   if (context_.core->role() != ReplicaRole::kLeader || context_.core->epoch() != epoch_) return;
+  if (const Note* const last = NoteOf(message.from.replica)) note.lag_before = LagAt(note.at, last->reached);
   if (received_.size() <= limits::kVotersMax + limits::kObserversMax) received_[message.from.replica] = note;
   WatchFollowers(note.at);
 }
@@ -130,9 +137,18 @@ absl::Duration Lag::LagAt(Instant now, Offset reached) const {
   return passage == passages_.begin() ? absl::InfiniteDuration() : now - passage->at;
 }
 
+// A replica moves in steps of one call of Apply, and its lag is least when it reports one. Its callers, and its writes
+// as a new leader, wait for the whole next step.
+absl::Duration Lag::LagBy(Instant now, const Note& note) const {
+  return std::max(LagAt(now, note.reached), note.lag_before);
+}
+
+// A newcomer may lead as soon as it votes, and its lag then delays all writes. So it first gets all that is paid down.
 bool Lag::IsBehind(const raft::ReplicaProgress& replica) const {
   const Note* const note = replica.busy ? NoteOf(replica.key) : nullptr;
-  return note != nullptr && LagAt(context_.Now(), note->reached) > kCaughtUpLag;
+  if (note == nullptr) return false;
+  if (newcomers_.contains(replica.key.id) && pay_down_.Awaits(replica.key)) return true;
+  return LagBy(context_.Now(), *note) > kCaughtUpLag;
 }
 
 std::vector<ReplicaKey> Lag::Behind() const {
@@ -162,8 +178,8 @@ void Lag::WatchFollowers(Instant now) {
     const auto is_it = [&](const Voter& voter) { return voter.key.Matches(replica.key); };
     if (!newcomers_.contains(replica.key.id) && std::ranges::none_of(context_.core->voters(), is_it)) continue;
     const Note* const note = NoteOf(replica.key);
-    const Offset reached = note == nullptr ? Offset(0) : note->reached;
-    awaited.push_back({replica.key, reached, LagAt(now, reached)});
+    const Note known = note == nullptr ? Note{.reached = Offset(0)} : *note;
+    awaited.push_back({replica.key, known.reached, LagBy(now, known)});
   }
   pay_down_.Watch(now, feed_.reached(), awaited);
   if (pay_down_.share() < 1 && context_.tenancy != nullptr) context_.tenancy->resources().window().PayDownFrom(now);

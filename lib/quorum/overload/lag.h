@@ -18,6 +18,7 @@
 #include "quorum/apply/catch_up.h"
 #include "quorum/membership/roll_call.h"
 #include "quorum/overload/pay_down.h"
+#include "quorum/overload/window.h"
 #include "quorum/side_link.h"
 
 namespace quorate::quorum {
@@ -42,6 +43,9 @@ class Lag {
   void ExpectNewcomer(NodeId node);
   [[nodiscard]] const PayDown& pay_down() const { return pay_down_; }
 
+  // How long this replica's own committed records have lately waited.
+  [[nodiscard]] absl::Duration own_wait() const { return own_wait_; }
+  [[nodiscard]] const RecentCost& recent_cost() const { return recent_cost_; }
   [[nodiscard]] bool IsSaturated() const;
   // Asks the voter, and returns its last answer if that is recent.
   std::optional<bool> HasSpareTime(const ReplicaKey& voter);
@@ -52,12 +56,14 @@ class Lag {
     Offset reached = kNoOffset;  // as in CommitFeed
     std::optional<double> busy_share = {};
     Instant at = {};
+    absl::Duration lag_before = {};  // just before this note arrived
   };
   struct Passage {
     Offset end;
     Instant at;
   };
 
+  void MeasureWork(bool works);
   [[nodiscard]] double BusyShare(Instant now) const;
   void SendNoteIfDue(const CatchUp& catch_up);
   void SendNote(NodeId leader);
@@ -65,6 +71,7 @@ class Lag {
   void WatchFollowers(Instant now);
   [[nodiscard]] const Note* NoteOf(const ReplicaKey& replica) const;
   [[nodiscard]] absl::Duration LagAt(Instant now, Offset reached) const;
+  [[nodiscard]] absl::Duration LagBy(Instant now, const Note& note) const;
 
   EngineContext& context_;
   const CommitFeed& feed_;
@@ -74,6 +81,9 @@ class Lag {
   bool is_working_ = false;
   double busy_share_ = 0;
   Instant share_at_;
+  Offset measured_end_;
+  RecentCost recent_cost_;
+  absl::Duration own_wait_;
   bool has_state_ = false;
   bool owes_last_note_ = false;
   Note sent_;

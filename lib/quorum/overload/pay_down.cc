@@ -33,6 +33,11 @@ void PayDown::Watch(Instant now, Offset applied, absl::Span<const Replica> busy)
   }
 }
 
+bool PayDown::Awaits(const ReplicaKey& replica) const {
+  const auto debt = debts_.find(replica);
+  return debt != debts_.end() && debt->second.share < 1;
+}
+
 void PayDown::Review(const Mark& now, Debt& debt) {
   const int64_t by_leader = now.leader - debt.mark.leader;
   const int64_t by_replica = now.replica - debt.mark.replica;

@@ -33,6 +33,7 @@ class PayDown {
   void Watch(Instant now, Offset applied, absl::Span<const Replica> busy);
   [[nodiscard]] double share() const { return share_; }      // 1 if nobody is awaited
   [[nodiscard]] NodeId awaited() const { return awaited_; }  // who causes that share
+  [[nodiscard]] bool Awaits(const ReplicaKey& replica) const;
 
  private:
   struct Mark {

@@ -21,15 +21,15 @@ SharedWindow::Ticket SharedWindow::Append(Instant now, Workload batch) {
   return {first_number_ + counted_.size() - 1, window_.Append(now, batch)};
 }
 
-void SharedWindow::Commit(Instant now, Ticket& ticket) {
+void SharedWindow::Commit(Window::Step step, Ticket& ticket) {
   const MutexLock lock(mutex_);
-  window_.Commit(now, ticket.trip);
+  window_.Commit(step.at, step, ticket.trip);
 }
 
-void SharedWindow::Finish(Instant now, Ticket& ticket) {
+void SharedWindow::Finish(Window::Step step, Ticket& ticket) {
   {
     const MutexLock lock(mutex_);
-    window_.Finish(now, ticket.trip);
+    window_.Finish(step, ticket.trip);
     if (ticket.number >= first_number_)
       open_ = open_ - std::exchange(counted_[ticket.number - first_number_].batch, {});
   }
@@ -39,15 +39,23 @@ void SharedWindow::Finish(Instant now, Ticket& ticket) {
 SharedWindow::Level SharedWindow::Measure(Instant now) {
   const MutexLock lock(mutex_);
   WriteOff(now);
-  return {open_, window_.Limit(), window_.lasting(), window_.cost()};
+  return {open_, window_.Limit(/*is_short=*/PaysDown(now)), window_.lasting(), window_.cost()};
+}
+
+Instant SharedWindow::NoteHeld(Instant now) {
+  const MutexLock lock(mutex_);
+  if (now - std::exchange(episode_.held_at, now) >= Episode::kCalmAfter) episode_.began = now;
+  return episode_.began;
 }
 
 void SharedWindow::PayDownFrom(Instant now) {
   pays_until_ns_.store((now + kPayDownLife).nanos(), std::memory_order_relaxed);
 }
 
+bool SharedWindow::PaysDown(Instant now) const { return now.nanos() < pays_until_ns_.load(std::memory_order_relaxed); }
+
 void SharedWindow::NoteWork(Instant now, absl::Duration work, bool leads) {
-  if (now.nanos() >= pays_until_ns_.load(std::memory_order_relaxed)) return;
+  if (!PaysDown(now)) return;
   work /= apply_threads_;
   const MutexLock lock(mutex_);
   for_all_.Charge(now, work, kPayingShare);

@@ -22,6 +22,13 @@
 
 namespace quorate::quorum {
 
+// A time in which proposals are held again and again.
+struct Episode {
+  static constexpr absl::Duration kCalmAfter = absl::Seconds(1);
+  Instant began;
+  Instant held_at;
+};
+
 class SharedWindow {
  public:
   // Each host also applies what the others append. The addition lets a host with a small part of the work regain its
@@ -46,14 +53,17 @@ class SharedWindow {
 
   // A ticket that is never finished is written off.
   Ticket Append(Instant now, Workload batch);
-  void Commit(Instant now, Ticket& ticket);
-  void Finish(Instant now, Ticket& ticket);
+  // The steps are those of the batch's group.
+  void Commit(Window::Step step, Ticket& ticket);
+  void Finish(Window::Step step, Ticket& ticket);
   Level Measure(Instant now);
 
   // Counts the groups with unfinished batches. For a few, their own windows suffice.
   void AddGroups(int groups) { groups_.fetch_add(groups, std::memory_order_relaxed); }
   [[nodiscard]] bool has_many_groups() const { return groups_.load(std::memory_order_relaxed) >= kManyGroups; }
 
+  // A leader holds proposals because of the host. Returns since when its leaders have done so again and again.
+  Instant NoteHeld(Instant now);
   // The host's heartbeat asks whether a leader has been overloaded since the last one.
   void NoteOverload() { is_overloaded_.store(true, std::memory_order_relaxed); }
   bool TakeOverload() { return is_overloaded_.exchange(false, std::memory_order_relaxed); }
@@ -61,6 +71,7 @@ class SharedWindow {
   // A follower's threads serve all its groups, so one leader's rest wouldn't help it. While any leader pays down, all
   // therefore rest by the work of this host's threads.
   void PayDownFrom(Instant now);
+  [[nodiscard]] bool PaysDown(Instant now) const;
   // One of the threads has just ended `work`, for a group that this host leads or follows.
   void NoteWork(Instant now, absl::Duration work, bool leads);
   [[nodiscard]] Instant rests_until() const {
@@ -68,7 +79,8 @@ class SharedWindow {
   }
 
  private:
-  static constexpr int kManyGroups = 8;
+  // With the groups that the host follows, so many take all its threads.
+  static constexpr int kManyGroups = 3;
   struct Counted {
     Instant since;
     Workload batch;  // zero once it is finished
@@ -87,6 +99,7 @@ class SharedWindow {
   std::deque<Counted> counted_ QUORATE_GUARDED_BY(mutex_);
   uint64_t first_number_ QUORATE_GUARDED_BY(mutex_) = 0;
   Workload open_ QUORATE_GUARDED_BY(mutex_);
+  Episode episode_ QUORATE_GUARDED_BY(mutex_);
   Rest for_all_ QUORATE_GUARDED_BY(mutex_);
   Rest for_leaders_ QUORATE_GUARDED_BY(mutex_);
 };

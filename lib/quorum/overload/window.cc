@@ -22,6 +22,18 @@ double SecondsBetween(Instant from, Instant to) {
 
 }  // namespace
 
+// The quorum's own records cost nothing, so one sample isn't enough.
+void RecentCost::Note(Instant began, Instant ended, int64_t records) {
+  constexpr double kWeightOfPast = 0.75;
+  seconds_ = kWeightOfPast * seconds_ + SecondsBetween(began, ended);
+  records_ = kWeightOfPast * records_ + static_cast<double>(records);
+  noted_at_ = ended;
+}
+
+Cost RecentCost::At(Instant now) const {
+  return {.per_record = records_ == 0 || now - noted_at_ > kPaceMemory ? 0 : seconds_ / records_};
+}
+
 void Window::RecentPeak::Note(Instant now, int64_t sample) {
   if (sample >= value || now - at > kPaceMemory) *this = {sample, now};
 }
@@ -30,8 +42,9 @@ Window::Trip Window::Append(Instant now, Workload batch) const {
   return {.left = batch, .appended_at = now, .finished_at_append = finished_, .took_before = pace_.took};
 }
 
-void Window::Commit(Instant now, Trip& trip) const {
+void Window::Commit(Instant now, Step last_step, Trip& trip) const {
   trip.committed_at = now;
+  trip.sampled_from = last_step;
   trip.records_at_commit = finished_.records;
 }
 
@@ -40,25 +53,34 @@ void Window::Advance(Trip& trip, Workload part) {
   finished_ = finished_ + part;
 }
 
-void Window::Finish(Instant now, Trip& trip) {
+void Window::Finish(Step step, Trip& trip) {
+  const Instant now = step.at;
   const bool has_records = trip.left.records > 0;
   Advance(trip, trip.left);
   if (!has_records) return;
   finished_at_ = now;
   const Workload carried = finished_ - trip.finished_at_append;
   const int64_t records = finished_.records - trip.records_at_commit;
-  const double applying = SecondsBetween(trip.committed_at, now);
+  const double applying = SecondsBetween(trip.sampled_from.at, now);
   const double took = SecondsBetween(trip.appended_at, now);
   const auto blend = [weight = pace_.took == 0 ? 1 : weight_](double& mean, double sample) {
     mean = (1 - weight) * mean + weight * sample;
   };
   blend(pace_.records, static_cast<double>(records));
   blend(pace_.applying, applying);
+  blend(pace_.committing, SecondsBetween(trip.appended_at, trip.committed_at));
   blend(pace_.bytes, static_cast<double>(carried.bytes));
   blend(pace_.took, took);
   // A stall can't have delayed both this batch and one that was finished before its append.
   pace_.lasting = std::min(pace_.took, trip.took_before);
-  pace_.lone_record = records == 1 ? applying : std::min(pace_.lone_record, applying);
+  // The wait for a host's threads looks like a cost per call, but larger batches only make it longer.
+  const double timed = static_cast<double>(step.worked_ns - trip.sampled_from.worked_ns) * 1e-9;
+  const double work = timed > 0 ? std::min(timed, applying) : applying;
+  pace_.lone_work = records == 1 ? work : std::min(pace_.lone_work, work);
+  const bool is_one_group = weight_ == 1;
+  pace_.lone_record = is_one_group ? pace_.lone_work * applying / work : pace_.lone_work;
+  pace_.was_stall = is_one_group && 2 * work > applying && pace_.lasting > 0 &&
+                    std::max(took, applying) > std::max(kWindowSeconds, 4 * pace_.lasting);
   pace_.few_bytes = carried.bytes <= kFewBytes ? took : std::min(pace_.few_bytes, took);
   pace_.most_records.Note(now, carried.records);
   pace_.most_bytes.Note(now, carried.bytes);
@@ -77,8 +99,7 @@ double Cost::Of(Workload work) const {
 
 // A cost per call arises whether or not one more record joins, so it doesn't count. Nor does a single stall.
 Cost Window::cost() const {
-  const bool was_stall = pace_.lasting > 0 && pace_.took > std::max(kWindowSeconds, 4 * pace_.lasting);
-  if (pace_.took == 0 || was_stall) return {};
+  if (pace_.took == 0 || pace_.was_stall) return {};
   const double mean = pace_.applying / pace_.records;
   const double added = pace_.records < 2 ? mean : (pace_.applying - pace_.lone_record) / (pace_.records - 1);
   return {std::clamp(added, 0.0, mean), pace_.took / pace_.bytes};
@@ -95,8 +116,7 @@ Workload Window::Limit(bool is_short) const {
   const auto bounded = [](double amount, int64_t least, int64_t most) {
     return static_cast<int64_t>(std::clamp(amount + 0.5, static_cast<double>(least), static_cast<double>(most)));
   };
-  const double committing = pace_.took - pace_.applying;
-  return {bounded((Span(is_short) + committing) * pace_.records / pace_.applying, 1,
+  return {bounded((Span(is_short) + pace_.committing) * pace_.records / pace_.applying, 1,
                   kColdWindow.records + kWindowGrowth * pace_.most_records.value),
           bounded(std::max(kWindowSeconds, kFixedCostsPerWindow * pace_.few_bytes) * pace_.bytes / pace_.took,
                   kColdWindow.bytes, kColdWindow.bytes + kWindowGrowth * pace_.most_bytes.value)};

@@ -4,8 +4,8 @@
 // work. A batch is finished when the leader has applied it. docs/internals/overload.md has the reasoning.
 //
 // Each batch gives a sample of the pace: all that was finished while it was under way, divided by that time. Records
-// cost time in the state machine, so their sample begins at the commit, and a long link doesn't count against them.
-// Bytes also cost time on disks and links, so theirs begins at the append.
+// cost time in the state machine, so their sample begins with the call of Apply that runs at the commit, and a long
+// link doesn't count against them. Bytes also cost time on disks and links, so theirs begins at the append.
 //
 // Pure, and not thread-safe.
 #ifndef QUORATE_QUORUM_OVERLOAD_WINDOW_H_
@@ -39,13 +39,31 @@ struct Cost {
   [[nodiscard]] double Of(Workload work) const;
 };
 
+// What a replica's records have lately cost in any role. It stands in for a new leader's pace.
+class RecentCost {
+ public:
+  void Note(Instant began, Instant ended, int64_t records);
+  [[nodiscard]] Cost At(Instant now) const;
+
+ private:
+  double seconds_ = 0;
+  double records_ = 0;
+  Instant noted_at_;
+};
+
 class Window {
  public:
+  // A moment between two calls of Apply.
+  struct Step {
+    Instant at = {};
+    int64_t worked_ns = 0;  // inside all calls so far; it stays zero if nobody times them
+  };
   // One batch on its way.
   struct Trip {
     Workload left = {};
     Instant appended_at = {};
     Instant committed_at = Instant::Infinite();
+    Step sampled_from = {};
     Workload finished_at_append = {};
     int64_t records_at_commit = 0;
     double took_before = 0;
@@ -55,15 +73,19 @@ class Window {
   explicit Window(double weight) : weight_(weight) {}
 
   [[nodiscard]] Trip Append(Instant now, Workload batch) const;
-  void Commit(Instant now, Trip& trip) const;
+  // The records that finish from now on were begun after `last_step`.
+  void Commit(Instant now, Step last_step, Trip& trip) const;
   void Advance(Trip& trip, Workload part);
-  void Finish(Instant now, Trip& trip);
+  void Finish(Step step, Trip& trip);
+  // Earlier leaders have appended these, and the batches on their way have waited for them.
+  void FinishInherited(int64_t records) { finished_.records += records; }
   // Call it while nothing is unfinished. An old pace says nothing about the next records.
   void ForgetIfIdle(Instant now);
 
   // A short window has a quarter of a second's work, unless the cost per call needs more.
   [[nodiscard]] Workload Limit(bool is_short = false) const;
   [[nodiscard]] double Span(bool is_short = false) const;  // the seconds of work in Limit()
+  [[nodiscard]] bool has_pace() const { return pace_.took > 0; }
   [[nodiscard]] Cost cost() const;
   // From the append to the finish, in seconds. `lasting` leaves a single stall out.
   [[nodiscard]] double took() const { return pace_.took; }
@@ -80,11 +102,14 @@ class Window {
   struct Pace {
     double records = 0;
     double applying = 0;  // the time for `records`
+    double committing = 0;
     double bytes = 0;
     double took = 0;  // the time for `bytes`; 0 without a sample
     double lasting = 0;
-    double lone_record = 0;  // the least of `applying` since a record was applied alone
+    double lone_work = 0;    // the least time inside Apply since a record was applied alone
+    double lone_record = 0;  // the part of `applying` that such a call accounts for
     double few_bytes = 0;    // the least of `took` since a small batch was under way alone
+    bool was_stall = false;  // inside Apply, unlike a wait for a host's threads
     RecentPeak most_records = {};
     RecentPeak most_bytes = {};
   };
