@@ -46,9 +46,15 @@ class Stage:
         self.root = root
         self.pages = pages
         self.added: set[Path] = set()
+        self.linked: list[Path] = []  # not yet written; a chain of links can be too long for recursion
 
     def add(self, source: Path) -> None:
         """Writes the page for `source`, and for all that it links to."""
+        self.linked.append(source)
+        while self.linked:
+            self.write(self.linked.pop())
+
+    def write(self, source: Path) -> None:
         page = page_of(source)
         if page in self.added:
             return
@@ -65,7 +71,7 @@ class Stage:
             target = (page.parent / link).resolve()
             if not target.exists() or not target.is_relative_to(self.root):
                 return link  # MkDocs reports it
-            self.add(target)
+            self.linked.append(target)
             return os.path.relpath(page_of(target), page.parent)
 
         if page.exists():
