@@ -125,7 +125,9 @@ constexpr ProblemKind kOfNodes[] = {
      "Check the topics' and brokers' configs, the ACLs and the users, then run quorate cluster confirm-recovery"},
     {"topic_missing", kWarning, kReadiness, "Remove the cause, or stop declaring the topic"},
     {"topic_missing/others", kWarning, kNothing, "Start or update the other instances that declare it"},
-    {"topic_missing/deleted", kWarning, kNothing, "Create the topic, restart an instance, or stop declaring it"},
+    {"topic_missing/deleted", kWarning, kNothing,
+     "To restore it, run quorate partitions restore, and restart no instance before. Otherwise create the topic, "
+     "restart an instance, or stop declaring it"},
     {"topic_differs", kNotice, kNothing,
      "Change the declaration, or the topic with quorate topics --alter or quorate configs --alter"},
     {"clients_refused", kNotice, kNothing,
@@ -138,7 +140,7 @@ constexpr ProblemKind kOfNodes[] = {
     {"no_brokers", kNotice, kNothing, "Start a node with the role broker; if one runs, read its log"},
     {"two_voters", kNotice, kNothing, "Add a third controller; see docs/manual/change.md"},
     {"controller_not_voting", kNotice, kNothing,
-     "If it should vote, add it with quorate metadata-quorum add-controller"},
+     "If it should vote, add it with quorate metadata-quorum add-controller. If it was retired, ignore this"},
 };
 
 // Members and hosts also have some of the kinds above.
@@ -150,8 +152,8 @@ constexpr ProblemKind kOfQuorums[] = {
      "Wait while this member copies what it lacks, and keep the others running"},
     {"no_leader/node", kError, kReadiness, kStartControllers},
     {"no_leader/host", kError, kReadiness,
-     "Start the missing hosts. Call RecoverGroup if most of the group's disks are lost, or DeleteGroup if the group "
-     "was deleted"},
+     "Start the missing hosts, and wait while this one copies its replicas. Call DeleteGroup here if the group was "
+     "deleted. Call RecoverGroup only if most of the group's disks are lost, and no host names a leader for it"},
     {"no_leader/topic", kError, kReadiness,
      "Start the missing instances, or finish the topic's restore. If most disks of the partition are lost, run quorate "
      "partitions recover for its topic, which may lose writes"},
@@ -175,7 +177,8 @@ constexpr ProblemKind kOfQuorums[] = {
     {"too_few_voters", kWarning, kNextStop,
      "Start that member. If it is retired, remove it from the voters, or from the list of members"},
     {"too_few_voters/host", kWarning, kNextStop, "Add a voter with MoveGroup from kNoNode, or lower voters_min"},
-    {"too_few_voters/topic", kWarning, kNextStop, "Start the partition's instances, and wait for their copies"},
+    {"too_few_voters/topic", kWarning, kNextStop,
+     "Start the partition's instances, and wait for their copies. After a recovery, confirm it first"},
     {"apply_behind", kWarning, kReadiness, "Read and write at other members, and speed this one up or lower the load"},
     {"overloaded", kWarning, kNothing, "Lower the load, or speed up the state machine, the disks or the links"},
     {"slow_disk", kWarning, kNextStop, "Check the disk, and replace it if this lasts"},
