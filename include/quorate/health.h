@@ -1,8 +1,8 @@
 // File: quorate/health.h
 //
 // Finds the problems in a cluster that need an operator's attention. The command `quorate health` uses the same rules
-// as this function. So do the status page, the log and the metric quorate_health_problems. docs/manual/monitoring.md
-// lists the rules.
+// as this function. So do the status page, the log and the metric quorate_health_problems.
+// docs/manual/reference/problems.md lists the rules.
 //
 //   for (const quorate::HealthProblem& problem : quorate::CheckHealth(*admin)) Alert(problem.kind, problem.message);
 //

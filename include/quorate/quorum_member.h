@@ -50,6 +50,8 @@
 
 namespace quorate {
 
+// Every member needs five options: `cluster_name`, `members`, `id`, `storage.path`, and `state_machine` or
+// `disk_state_machine`. The others may keep their defaults. New fields come last, so that initialisers stay valid.
 struct QuorumMemberOptions {
   FileStorageOptions storage = {};
   // For applications that don't set `members`. If the directory is unformatted, Open formats it with this identity, or
@@ -165,7 +167,7 @@ class QuorumMember {
   // state, and has a sound disk. Wait for this, on any member, before you restart or replace the next one. A timeout of
   // zero checks once, as /health/in-sync does, and gives the others two seconds to answer.
   absl::Status WaitUntilInSync(absl::Duration timeout);
-  // All that is wrong with this member, worst first (docs/manual/running-a-service.md).
+  // All that is wrong with this member, worst first (docs/manual/reference/problems.md).
   [[nodiscard]] std::vector<HealthProblem> Problems();
   // Calls QuorumNode::Backup, and blocks for its result. Don't call it from a callback of the node.
   absl::StatusOr<BackupInfo> Backup(const std::string& directory, absl::Duration timeout = absl::Hours(1));

@@ -1,7 +1,7 @@
 // File: base/metric_rows.h
 //
-// Every metric that a node can export, one row each. The rows yield the table in docs/manual/monitoring.md, and
-// MetricsBuilder accepts no other metric. They are constants, so any thread may read them.
+// Every metric that a node can export, one row each. The rows yield the table in docs/manual/reference/metrics.md,
+// and MetricsBuilder accepts no other metric. They are constants, so any thread may read them.
 #ifndef QUORATE_BASE_METRIC_ROWS_H_
 #define QUORATE_BASE_METRIC_ROWS_H_
 
