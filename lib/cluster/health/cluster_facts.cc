@@ -134,6 +134,11 @@ void CheckBrokers(const ClusterFacts& facts, Problems* problems) {
       problems->push_back(
           MakeProblem("instance_absent", name + " is fenced, and no partition misses it",
                       absl::StrCat("If it is gone for good, run quorate cluster unregister --id ", broker.id.value())));
+    } else if (broker.fenced && facts.partitions.offline.missing.contains(broker.id)) {
+      // An empty node with this id ends the partitions' wait with a lossy election, after which all looks well.
+      problems->push_back(MakeProblem("broker_fenced", name + " is fenced, and offline partitions wait for it",
+                                      "Start it and read its log. Its disk may hold the last copy of some records, so "
+                                      "try to rescue that before you replace or unregister it"));
     } else if (broker.fenced) {
       problems->push_back(MakeProblem(
           "broker_fenced", name + " is fenced: it is down, cut off, or still starting",

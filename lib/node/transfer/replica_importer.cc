@@ -141,8 +141,8 @@ absl::StatusOr<ImportedPartition> ReplicaImporter::Import(const LocalReplica& re
   if (const Offset end = EndOf(replica).value_or(Offset(0)); end > Offset(0)) {
     return journal::InvalidError(
         absl::StrCat(replica.name, " has records here, or had some: its next offset is ", end.value(),
-                     ". You can import only into a partition that never had records; delete the topic and create it "
-                     "anew, or import into another topic"));
+                     ". You can import only into a partition that never had records. Import into another topic; or, if "
+                     "nobody needs this one's records, delete it and create it anew"));
   }
   ImportChecks checks(node_, replica, job);
   if (absl::Status status = checks.CheckTarget(); !status.ok()) return status;

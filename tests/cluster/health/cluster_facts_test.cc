@@ -96,6 +96,17 @@ TEST_CASE("The remedy for an offline partition names only the brokers that are d
   CHECK(absl::StartsWith(FindProblems(facts).at(0).remedy, "Bring back broker 1;"));
 }
 
+TEST_CASE("No remedy replaces a broker that an offline partition waits for", "[http]") {
+  ClusterFacts facts;
+  facts.brokers = {{NodeId(1), /*fenced=*/true}, {NodeId(2)}};
+  REQUIRE(KindsOf(facts) == Kinds{"broker_fenced"});
+  CHECK(absl::StrContains(FindProblems(facts)[0].remedy, "start a new node"));
+  facts.partitions.Add("orders", 0, PartitionOn({1}, {}), 1);
+  REQUIRE(KindsOf(facts) == Kinds{"partitions_offline", "broker_fenced"});
+  CHECK(absl::StrContains(FindProblems(facts)[1].remedy, "last copy"));
+  CHECK_FALSE(absl::StrContains(FindProblems(facts)[1].remedy, "start a new node"));
+}
+
 TEST_CASE("The problem list puts leader_lacks_records before under_replicated", "[http]") {
   ClusterFacts facts;
   facts.partitions.Add("orders", 0, PartitionOn({1, 2, 3}, {1, 3}), 1);
