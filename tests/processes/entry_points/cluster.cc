@@ -15,10 +15,6 @@ class ClusterEntry final : public EntryPoint {
     ClusterMemberOptions options;
     settings.Fill(&options);
     options.http = StatusServer(settings.Text("http"));
-    if (settings.Has("segment_bytes")) {  // the metadata log takes no small segments
-      const uint64_t bytes = std::exchange(options.storage.segment_bytes, FileStorageOptions().segment_bytes);
-      options.configure_host = [bytes](QuorumHostOptions& host) { host.storage.segment_bytes = bytes; };
-    }
     options.address.host = settings.Has("address") ? settings.Text("address") : "127.0.0.1";
     options.address.port = static_cast<uint16_t>(settings.Number("port"));
     options.on_fault = [](const absl::Status&) { Pass("on_fault"); };

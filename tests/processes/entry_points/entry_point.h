@@ -38,7 +38,14 @@ struct Settings {
     options->members = Text("members");
     options->id = NodeId(Number("id"));
     options->storage = {.path = Text("data"), .files = FaultyFiles()};
-    if (Has("segment_bytes")) options->storage.segment_bytes = static_cast<uint64_t>(Number("segment_bytes"));
+    if (Has("segment_bytes")) {
+      const auto bytes = static_cast<uint64_t>(Number("segment_bytes"));
+      if constexpr (requires { options->configure_host; }) {  // a cluster's metadata log takes no small segments
+        options->configure_host = [bytes](auto& host) { host.storage.segment_bytes = bytes; };
+      } else {
+        options->storage.segment_bytes = bytes;
+      }
+    }
     options->listener.bind.host = Text("bind");
     options->log_sink = FaultyLog();
     options->tls = Tls();
