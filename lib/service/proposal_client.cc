@@ -507,7 +507,8 @@ void ProposalClientImpl::OnFailure(const Try& attempt, const absl::Status& error
   if (lacked_mark) return executor_->Post([this, call] { Attempt(call); });
   if (!MayRepeat(*call, error)) return Fail(call, error);
   if (ReasonOf(error) == Reason::kOverloaded) {
-    executor_->PostAt(call->backoff.Next(options_.clock->Now(), call->deadline, call->options.timeout),
+    const bool opens_session = call->id.has_value() && call->id->opens_session();
+    executor_->PostAt(call->backoff.Next(options_.clock->Now(), call->deadline, call->options.timeout, opens_session),
                       [this, call] { Attempt(call); });
     return;
   }

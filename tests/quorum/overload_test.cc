@@ -165,6 +165,21 @@ TEST_CASE("M-73: one slow record fails no write at a follower", "[quorum][overlo
   CHECK(trio.writes.succeeded == 61);
 }
 
+TEST_CASE("M-73: a session's refused opening holds up no write after the overload", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(40));
+  const int follower = trio.leader % 3 + 1;
+  trio.cluster.Crash(follower);
+  trio.Start(follower, absl::Milliseconds(40));
+  for (int write = 0; write < 2250; ++write, trio.RunFor(absl::Milliseconds(4))) {
+    trio.NodeOf(trio.leader).Propose({.records = {"1"}}, trio.writes.Next());
+    if (write == 1500) trio.Write(follower);
+  }
+  for (const int id : TimedTrio::kIds) trio.ThreadOf(id).SlowDown(absl::Microseconds(10));
+  trio.NodeOf(follower).Write({.records = {"1"}}, trio.others.Next());
+  trio.RunFor(absl::Milliseconds(1500));
+  CHECK(trio.others.succeeded == 1);
+}
+
 TEST_CASE("M-73: an overloaded leader lets its followers catch up after all have stalled", "[quorum][overload]") {
   TimedTrio trio(absl::Milliseconds(120));
   trio.ThreadOf(trio.leader).SlowDown(absl::Milliseconds(40));

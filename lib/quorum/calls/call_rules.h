@@ -40,9 +40,11 @@ inline bool MayPass(const absl::Status& error, bool repeatable) {
 class RefusalBackoff {
  public:
   // Returns the time of the next attempt, or `deadline` for none. The end of a call's time gets none, because a busy
-  // leader could append that attempt and not finish it, and the outcome would be unknown.
-  Instant Next(Instant now, Instant deadline, absl::Duration timeout) {
+  // leader could append that attempt and not finish it, and the outcome would be unknown. A session's opening goes on
+  // to its end: its outcome doesn't matter, and later writes wait for it.
+  Instant Next(Instant now, Instant deadline, absl::Duration timeout, bool opens_session) {
     const Instant next = now + ExponentialBackoff(absl::Milliseconds(20), absl::Milliseconds(500), refusals_++);
+    if (opens_session) return std::min(next, deadline);
     return deadline - next < std::min(timeout / 2, absl::Seconds(5)) ? deadline : next;
   }
 

@@ -129,9 +129,10 @@ void LeaderDesk::SendResults(OwnResult own) {
 
 // ---- The caller's end ----
 
-void LeaderCaller::Call(CallKind kind, std::string request, Instant deadline, Done done, std::optional<Epoch> only_in) {
+void LeaderCaller::Call(CallKind kind, std::string request, Instant deadline, Done done, std::optional<Epoch> only_in,
+                        bool opens_session) {
   const uint64_t id = ++last_call_;
-  Pending call{kind, std::move(request), deadline, std::move(done), deadline - context_.Now(), only_in};
+  Pending call{kind, std::move(request), deadline, std::move(done), deadline - context_.Now(), only_in, opens_session};
   if (only_in.has_value()) ++bound_calls_;
   Requeue(id, calls_.emplace_hint(calls_.end(), id, std::move(call))->second);
 }
@@ -224,7 +225,7 @@ void LeaderCaller::HoldHastyWrites(Instant now, absl::Duration apply_wait) {
                                        absl::ToInt64Milliseconds(apply_wait), " ms"));
     }
     call.last_refusal = refusal;
-    WakeAt(id, call, call.backoff.Next(now, call.deadline, call.timeout));
+    WakeAt(id, call, call.backoff.Next(now, call.deadline, call.timeout, call.opens_session));
     return true;
   });
 }
@@ -292,8 +293,9 @@ void LeaderCaller::OnResult(CallAttempt attempt, SideResult result) {
   call.last_refusal = result.status();
   const Instant now = context_.Now();
   WakeAt(attempt.call, call,
-         ReasonOf(result.status()) == Reason::kOverloaded ? call.backoff.Next(now, call.deadline, call.timeout)
-                                                          : now + context_.options.timeouts.retry_backoff);
+         ReasonOf(result.status()) == Reason::kOverloaded
+             ? call.backoff.Next(now, call.deadline, call.timeout, call.opens_session)
+             : now + context_.options.timeouts.retry_backoff);
 }
 
 void LeaderCaller::Finish(uint64_t id, SideResult result) {

@@ -98,7 +98,8 @@ class LeaderCaller {
 
   // `done` runs later, and may call again. An error says kNotApplied only if that holds for every attempt.
   // A call with `only_in` is served by this node in that epoch, or not at all (M-114).
-  void Call(CallKind kind, std::string request, Instant deadline, Done done, std::optional<Epoch> only_in = {});
+  void Call(CallKind kind, std::string request, Instant deadline, Done done, std::optional<Epoch> only_in = {},
+            bool opens_session = false);
   // Whether a proposal would only join a queue now. An event or NextDeadline ends that state.
   [[nodiscard]] bool WouldWait() const;
   void EndGathering() { next_message_at_ = Instant(); }
@@ -122,6 +123,7 @@ class LeaderCaller {
     Done done;
     absl::Duration timeout;
     std::optional<Epoch> only_in;
+    bool opens_session;
     Instant wake_at = {};
     uint32_t attempts = 0;
     uint32_t refusals = 0;  // the attempts that certainly had no effect

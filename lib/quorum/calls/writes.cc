@@ -164,7 +164,7 @@ void Writes::Send(bool would_wait) {
     caller_.Call(
         CallKind::kPropose, EncodeSessionProposal(*proposal), proposal->deadline,
         [this, ticket = proposal->ticket](const SideResult& result) { OnResult(ticket, DecodeProposeResult(result)); },
-        proposal->terms.expected_epoch);
+        proposal->terms.expected_epoch, proposal->id.opens_session());
   }
 }
 

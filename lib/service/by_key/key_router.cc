@@ -149,6 +149,7 @@ class KeyRouterImpl final : public KeyRouter {
     RunningQuery query = {};
 
     [[nodiscard]] bool may_have_applied() const { return doubts > 0 && !given.is_query; }
+    [[nodiscard]] bool opens_session() const { return proposal.has_value() && proposal->id.opens_session(); }
   };
 
   [[nodiscard]] Instant Now() const { return parts_.clock->Now(); }
@@ -483,7 +484,7 @@ void KeyRouterImpl::OnFailure(uint64_t number, const absl::Status& error) {
   const absl::Duration trouble = Now() - *partition->failing_since;
   const absl::Duration pause = std::clamp(trouble / kTroublePerPause, kKeyPauseMin, kKeyPauseMax);
   if (ReasonOf(error) == Reason::kOverloaded) {
-    call.repeat_at = call.backoff.Next(Now(), call.deadline, call.given.timeout);
+    call.repeat_at = call.backoff.Next(Now(), call.deadline, call.given.timeout, call.opens_session());
     return;
   }
   if (is_late || RetryConditionOf(error) == RetryCondition::kPendingOperation) return Pause(partition, pause);
@@ -564,8 +565,7 @@ void KeyRouterImpl::ShedStuckCalls(Instant now) {
     if (!is_silent && !is_long(call.partition->failing_since)) continue;
     window_.StayCrowded(now);
     // A refusal that is on its way gives the write a known outcome.
-    const bool is_opening = call.proposal.has_value() && call.proposal->id.opens_session();
-    if (is_silent || is_opening || !call.may_have_applied()) stuck.push_back(number);
+    if (is_silent || call.opens_session() || !call.may_have_applied()) stuck.push_back(number);
   }
   for (; !stuck.empty() && !window_.IsHalfFree(); stuck.pop_back()) {
     const Partition& partition = *open_.at(stuck.back()).partition;
