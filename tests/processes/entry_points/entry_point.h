@@ -12,6 +12,7 @@
 #include "faults.h"
 #include "quorate/blocking.h"
 #include "quorate/metadata.h"
+#include "quorate/quorum_host.h"
 #include "quorate/quorum_node.h"
 #include "quorate/tls.h"
 
