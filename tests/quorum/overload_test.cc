@@ -165,6 +165,27 @@ TEST_CASE("M-73: one slow record fails no write at a follower", "[quorum][overlo
   CHECK(trio.writes.succeeded == 61);
 }
 
+TEST_CASE("M-73: refusals don't wait for a call of Apply beyond the deadline", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(40));
+  QuorumNode& leader = trio.NodeOf(trio.leader);
+  for (int write = 0; write < 150; ++write)
+    leader.Propose({.records = {"1"}, .timeout = absl::Minutes(1)}, trio.others.Next());
+  int late = 0;
+  for (int millis = 3000; millis < 4000; millis += 50) {
+    const absl::Duration timeout = absl::Milliseconds(millis);
+    const Instant deadline = trio.cluster.clock().Now() + timeout;
+    leader.Propose({.records = {"1"}, .timeout = timeout},
+                   [&, deadline, end = trio.writes.Next()](const absl::StatusOr<Proposed>& result) {
+                     late += trio.cluster.clock().Now() > deadline ? 1 : 0;
+                     end(result);
+                   });
+  }
+  trio.RunFor(absl::Seconds(10));
+  CHECK(trio.others.succeeded == 150);
+  CHECK(trio.writes.refused == 20);
+  CHECK(late == 0);
+}
+
 TEST_CASE("M-73: a session's refused opening holds up no write after the overload", "[quorum][overload]") {
   TimedTrio trio(absl::Milliseconds(40));
   const int follower = trio.leader % 3 + 1;

@@ -96,8 +96,10 @@ Workload Admission::OwnRoom() {
   if (committed_ < batches_.size() && now_ - batches_[committed_].trip.appended_at > kUncommittedMax) return {};
   const Workload limit = Limit();
   is_full_ = is_full_ ? !open_.IsWithinHalfOf(limit) : !(limit - open_).is_positive();
-  // All callers repeat their writes at a new leader at once, before it has finished a batch of its own.
-  own_ = {open_ + Workload{Inherited(applied_), 0}, window_.has_pace() ? window_.cost() : recent_cost_.At(now_)};
+  // All callers repeat their writes at a new leader at once. Its first batch may be a lone record behind the quorum's
+  // own, which cost nothing, so its pace counts only after all batches that it has appended without one.
+  const bool has_pace = window_.has_pace() && (batches_.empty() || batches_.front().trip.took_before > 0);
+  own_ = {open_ + Workload{Inherited(applied_), 0}, has_pace ? window_.cost() : recent_cost_.At(now_)};
   // An empty window admits any one proposal, because only that can show that the pace has improved.
   return is_full_ || (!batches_.empty() && !FirstFits()) ? Workload() : limit - open_;
 }
@@ -233,10 +235,12 @@ void Admission::Reset() {
 // cause may be one slow record, or a slow leader whose successor serves them.
 Instant Admission::RefusalTime(const ProposalWaiter& waiter) const {
   const absl::Duration timeout = waiter.deadline - waiter.proposed_at;
-  const Instant last = waiter.deadline + -std::min(timeout / 10, kWayBack);
-  if (!batches_.empty() && window_.finished_at() < episode_->began) return last;
+  if (!batches_.empty() && window_.finished_at() < episode_->began)
+    return waiter.deadline + -std::min(timeout / 10, kWayBack);
   const Instant early = waiter.deadline + -std::min(timeout * 0.7, absl::Seconds(2.5 * window_.Span()));
   const Instant lasts_from = episode_->began + (timeout < kHandOverTime ? timeout * 0.9 : kOverloadLastsAfter);
+  // A refusal waits for the call of Apply under way, and a remote caller doesn't wait beyond its deadline.
+  const Instant last = waiter.deadline + -std::min(timeout / 4, absl::Seconds(window_.Span()));
   return std::min(std::max(early, lasts_from), last);
 }
 
