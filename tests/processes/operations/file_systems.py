@@ -50,7 +50,8 @@ class Single(Nodes):
     def write(self, prefix: bytes, count: int = 100, size: int = 100) -> list[bytes]:
         values = [(prefix + b"%d" % n).ljust(size) for n in range(count)]
         errors = []
-        producer = Producer({"bootstrap.servers": self.servers, "max.in.flight": 1, "log_level": 0})
+        # Only idempotence keeps the order when a batch is refused: librdkafka has queued the next one by then.
+        producer = Producer({"bootstrap.servers": self.servers, "enable.idempotence": True, "log_level": 0})
         for value in values:
             producer.produce("t", value, partition=0, on_delivery=lambda error, _: errors.append(error))
         producer.list_topics("t", TIMEOUT_S)
