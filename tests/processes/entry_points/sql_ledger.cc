@@ -53,6 +53,9 @@ class SqlLedger final : public SqliteStateMachine {
  private:
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     if (record.result != nullptr) AppendFirstWord(record.data, record.result);
+    // A load's blank records share one row. The database would grow with the load's length, and so would each refill.
+    if (record.data.find_first_not_of(' ') == absl::string_view::npos)
+      return Execute("REPLACE INTO large (rowid, record) VALUES (0, ?)", {record.data}).status();
     const std::string table = record.data.size() < 100 ? "small" : "large";
     return Execute("INSERT INTO " + table + " VALUES (?)", {record.data}).status();
   }

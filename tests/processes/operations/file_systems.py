@@ -254,7 +254,8 @@ def stray_in_lower_layer(node: Single) -> None:
 
 def journalled_data(node: Single) -> None:
     """Only direct I/O recycles segments, and here it would change pages that a slow consumer's socket still holds."""
-    node.settings[1]["quorate.data.direct.bytes"] = 1024
+    # Segments that roll too often would pause the direct writes.
+    node.settings[1] |= {"quorate.data.direct.bytes": 1024, "log.segment.bytes": 256 << 20}
     with node.mounted("-o", "loop,data=journal", node.ext4_image()) as disk:
         node.home = disk / "data"
         values = node.begin()
