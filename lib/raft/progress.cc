@@ -151,6 +151,14 @@ void ReplicaTable::AdoptKeys(const VoterSet& voters) {
     replicas_.insert_or_assign(voter.key, std::move(old->second));
     replicas_.erase(old);
   }
+  // A removed voter goes on as an observer. An entry that it left behind would replace that one if it votes again.
+  for (auto next = replicas_.begin(); next != replicas_.end();) {
+    const auto old = next++;
+    const ReplicaKey full{old->first.id, old->second.directory()};
+    if (old->first == full || !old->first.directory.is_zero() || voters.FindById(full.id) != nullptr) continue;
+    replicas_.insert_or_assign(full, std::move(old->second));
+    replicas_.erase(old);
+  }
 }
 
 const Progress* ReplicaTable::Find(const ReplicaKey& key) const {

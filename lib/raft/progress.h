@@ -181,7 +181,7 @@ class ReplicaTable {
   // The entry for a fetching replica, or null when there are too many observers. Observers that were silent for
   // kObserverExpiry make room.
   Progress* FindOrAdd(const ReplicaKey& key, const VoterSet& voters, Instant now);
-  // A voter whose directory wasn't recorded before is found under its full key from now on.
+  // A voter whose directory wasn't recorded before is found under its full key from now on, also once it is removed.
   void AdoptKeys(const VoterSet& voters);
   [[nodiscard]] const Progress* Find(const ReplicaKey& key) const;
   void ExpireObservers(const VoterSet& voters, Instant now);

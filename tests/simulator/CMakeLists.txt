@@ -30,6 +30,7 @@ simulator_test(simulator_long TIMEOUT 900 ARGUMENTS --fresh ${QUORATE_SIMULATOR_
   PROPERTIES PROCESSORS 2)
 simulator_test(simulator_members TIMEOUT 900 ARGUMENTS --seeds 1..30 --members)
 simulator_test(simulator_writers TIMEOUT 900 ARGUMENTS --seeds 1..40 --writers)
+simulator_test(simulator_recalled_voter TIMEOUT 900 ARGUMENTS --seeds 43175..43175 --writers)
 simulator_test(simulator_unknown_epoch TIMEOUT 900 ARGUMENTS --seeds 785973760365..785973760365 --writers)
 simulator_test(simulator_coordination TIMEOUT 900 ARGUMENTS --seeds 1..20 --coordination)
 simulator_test(simulator_restores TIMEOUT 900 ARGUMENTS --seeds 1..80 --restores)
