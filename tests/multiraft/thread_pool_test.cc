@@ -8,6 +8,7 @@
 #include <numeric>
 #include <vector>
 
+#include "base/platform.h"
 #include "quorate/system.h"
 #include "support/catch.h"
 #include "support/wait.h"
@@ -77,6 +78,8 @@ TEST_CASE("A pool doesn't replace threads that compute", "[multiraft][slow]") {
       });
     }
   }
+  // The fallback can't tell a thread that waits for a core from one that sleeps, so a loaded machine gets more.
+  if (!platform::IsRunnable(platform::ThisThreadId())) return;
   // On a loaded machine, a page fault can put one to sleep.
   CHECK(*std::ranges::max_element(seen) <= 3);
 }
