@@ -8,6 +8,8 @@ namespace {
 constexpr double kWriteOffSecondsMin = 0.25;
 constexpr double kWriteOffFactor = 4;
 constexpr absl::Duration kPayDownLife = absl::Seconds(1);
+// The hosts stop resting together, each with a pace from while the others rested. Whole windows would renew the lag.
+constexpr absl::Duration kShortAfterPayDown = absl::Seconds(4);
 // The other hosts' leaders may keep the threads busy, and must not starve this one's.
 constexpr double kLeadersShareMin = 0.2;
 
@@ -39,7 +41,7 @@ void SharedWindow::Finish(Window::Step step, Ticket& ticket) {
 SharedWindow::Level SharedWindow::Measure(Instant now) {
   const MutexLock lock(mutex_);
   WriteOff(now);
-  return {open_, window_.Limit(/*is_short=*/PaysDown(now)), window_.lasting(), window_.cost()};
+  return {open_, window_.Limit(/*is_short=*/PaysDown(now + -kShortAfterPayDown)), window_.lasting(), window_.cost()};
 }
 
 Instant SharedWindow::NoteHeld(Instant now) {

@@ -92,7 +92,7 @@ class SharedWindow {
   const std::function<void()> on_room_;
   std::atomic<int> groups_{0};
   std::atomic<bool> is_overloaded_{false};
-  std::atomic<int64_t> pays_until_ns_{0};
+  std::atomic<int64_t> pays_until_ns_{INT64_MIN};
   std::atomic<int64_t> rests_until_ns_{0};
   Mutex mutex_;
   Window window_ QUORATE_GUARDED_BY(mutex_){1.0 / 32};
