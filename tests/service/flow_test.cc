@@ -138,13 +138,17 @@ TEST_CASE("F-N13: who doesn't read his answers isn't read, and gets them all whe
   constexpr int kEach = 64;
   const std::string message = Message(kEach, absl::StrCat("big ", 32 << 10));
   const auto paused = [&] { return service->counters().paused > 0; };
-  for (int i = 0; i < 6; ++i) stream.Write(message);
-  CHECK(testing::WaitUntil([&] { return paused() || service->counters().answered == 6 * kEach; }, absl::Seconds(60)));
-  stream.Write(message);
-  CHECK(testing::WaitUntil(paused, absl::Seconds(60)));
-  CHECK(stream.answers() < 6 * kEach);
+  // The sockets' buffers take an unknown part of the answers, and only a further message meets the pause.
+  int sent = 0;
+  while (sent < kMessages && !paused()) {
+    stream.Write(message);
+    const auto answers = static_cast<uint64_t>(++sent) * kEach;
+    REQUIRE(testing::WaitUntil([&] { return paused() || service->counters().answered == answers; }, absl::Seconds(60)));
+  }
+  CHECK(paused());
+  CHECK(stream.answers() < (sent - 1) * kEach);
   stream.ReadOn();
-  for (int i = 7; i < kMessages; ++i) stream.Write(message);
+  for (; sent < kMessages; ++sent) stream.Write(message);
   CHECK(testing::WaitUntil([&] { return stream.answers() == kMessages * kEach || stream.ended(); }, absl::Seconds(60)));
   CHECK(stream.answers() == kMessages * kEach);
   CHECK(service->counters().cut == 0);
