@@ -78,8 +78,8 @@ TEST_CASE("A pool doesn't replace threads that compute", "[multiraft][slow]") {
       });
     }
   }
-  // The fallback can't tell a thread that waits for a core from one that sleeps, so a loaded machine gets more.
-  if (!platform::IsRunnable(platform::ThisThreadId())) return;
+  // The fallback has no thread ids, and so takes a thread that waits for a core for one that sleeps.
+  if (platform::ThisThreadId() == 0) return;
   // On a loaded machine, a page fault can put one to sleep.
   CHECK(*std::ranges::max_element(seen) <= 3);
 }

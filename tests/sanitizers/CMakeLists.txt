@@ -64,7 +64,7 @@ else()
   short_test(storage test_quorum ONLY ${storage_stems})
   short_test(quorum test_quorum ONLY ${quorum_stems})
   # UBSan needs a pipe to check an object's type, and reports a false error when the process has no descriptor left.
-  short_test(raft test_raft WITHOUT_CASE "a directory can be synced without a free*"
+  short_test(raft test_raft WITHOUT_CASE "*(F-P09)"
     EXCEPT apply_stall arithmetic election lasting_trouble log_start random slow_link snapshot transfer)
   short_test(net test_transport ONLY ${net_stems} WITHOUT_CASE "the port survives running out of descriptors")
   short_test(multiraft test_multiraft WITHOUT_CASE "Hosts spread*")
