@@ -61,8 +61,12 @@ else()
   # The excluded files run whole quorums for long, which takes minutes in this build. The preset asan has them.
   list(REMOVE_ITEM quorum_stems applying database empty_disks history large_snapshot lasting_trouble quorum_node repair
     snapshot_recovery waiting_calls)
+  # These files take as long as all others, and one test of both would come close to the timeout.
+  set(slow_quorum_stems apply_stall overload releases scheduled_records)
+  list(REMOVE_ITEM quorum_stems ${slow_quorum_stems})
   short_test(storage test_quorum ONLY ${storage_stems})
   short_test(quorum test_quorum ONLY ${quorum_stems})
+  short_test(quorum_slow test_quorum ONLY ${slow_quorum_stems})
   # UBSan needs a pipe to check an object's type, and reports a false error when the process has no descriptor left.
   short_test(raft test_raft WITHOUT_CASE "*(F-P09)"
     EXCEPT apply_stall arithmetic election lasting_trouble log_start random slow_link snapshot transfer)
