@@ -133,8 +133,10 @@ void GroupMoves::Step(uint64_t id) {
   if (!move.is_goal_fixed) move.goal = group->high_watermark;
   move.is_goal_fixed |= group->not_ready.empty();
   port->WithEngine([&](quorum::Engine& engine) {
-    if (move.to != kNoNode) engine.any_member().lag().ExpectNewcomer(move.to);
-    move.behind = engine.any_member().lag().Behind();
+    engine.RunOnStrandAndWait([&] {
+      if (move.to != kNoNode) engine.any_member().lag().ExpectNewcomer(move.to);
+      move.behind = engine.any_member().lag().Behind();
+    });
   });
 
   const absl::StatusOr<std::optional<VoterChange>> change = NextChange(move, *group);

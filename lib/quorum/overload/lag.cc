@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/invariant.h"
 #include "base/little_endian.h"
 #include "quorate/limits.h"
 #include "quorum/overload/shared_window.h"
@@ -22,6 +23,9 @@ constexpr absl::Duration kLagNoteLife = absl::Seconds(3);
 constexpr absl::Duration kNewcomerLife = absl::Seconds(15);
 constexpr double kSaturatedShare = 0.7;  // a leader that pays down is saturated too
 constexpr double kSpareShare = 0.5;
+
+// A host's port has a strand too. A call from that one is a race, which tests on a single thread would otherwise miss.
+bool IsOnStrand(const EngineContext& context) { return QUORATE_INVARIANT(context.strand.RunsHere()); }
 
 }  // namespace
 
@@ -115,7 +119,7 @@ bool Lag::HasApplied(const ReplicaKey& replica, Offset end, Instant since) const
 
 std::vector<ReplicaKey> Lag::Loading() const {
   std::vector<ReplicaKey> loading;
-  if (!context_.runs()) return loading;
+  if (!IsOnStrand(context_) || !context_.runs()) return loading;
   for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
     if (replica.busy && !HasApplied(replica.key, Offset(0), Instant())) loading.push_back(replica.key);
   }
@@ -153,7 +157,7 @@ bool Lag::IsBehind(const raft::ReplicaProgress& replica) const {
 
 std::vector<ReplicaKey> Lag::Behind() const {
   std::vector<ReplicaKey> behind;
-  if (!context_.runs()) return behind;
+  if (!IsOnStrand(context_) || !context_.runs()) return behind;
   for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
     if (IsBehind(replica)) behind.push_back(replica.key);
   }
@@ -162,7 +166,9 @@ std::vector<ReplicaKey> Lag::Behind() const {
 
 // ---- Paying down ----
 
-void Lag::ExpectNewcomer(NodeId node) { newcomers_[node] = context_.Now() + kNewcomerLife; }
+void Lag::ExpectNewcomer(NodeId node) {
+  if (IsOnStrand(context_)) newcomers_[node] = context_.Now() + kNewcomerLife;
+}
 
 void Lag::WatchFollowers(Instant now) {
   watched_at_ = now;
