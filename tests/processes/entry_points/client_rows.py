@@ -14,7 +14,7 @@ from limit_rows import DESCRIPTORS, HTTP2, IS_LONG, RECOVERY_S, SHORTAGE_S, SHOR
 from rig import CLIENT, IDS, Nodes, Service, eventually, require
 from rows import NO_CLIENT, row
 
-NEW_USER_MOUNTS_AND_NETWORK = 0x10000000 | 0x00020000 | 0x40000000  # the flags of unshare(2)
+NEW_USER, NEW_MOUNTS, NEW_NETWORK = 0x10000000, 0x00020000, 0x40000000  # the flags of unshare(2)
 THREADS_MAX = 100
 
 
@@ -90,11 +90,14 @@ class Names:
 
     def enter(self) -> bool:
         user, group = os.geteuid(), os.getegid()
-        if ctypes.CDLL(None).unshare(NEW_USER_MOUNTS_AND_NETWORK) != 0:
+        # Root needs no user namespace, and gets none in a chroot.
+        if ctypes.CDLL(None).unshare((NEW_USER if user else 0) | NEW_MOUNTS | NEW_NETWORK) != 0:
             print("skipped: names, which need a network namespace")
             return False
-        for name, text in (("setgroups", "deny"), ("uid_map", f"0 {user} 1"), ("gid_map", f"0 {group} 1")):
-            Path("/proc/self", name).write_text(text)
+        if user:
+            for name, text in (("setgroups", "deny"), ("uid_map", f"0 {user} 1"), ("gid_map", f"0 {group} 1")):
+                Path("/proc/self", name).write_text(text)
+        Nodes.run("mount", "--make-rprivate", "/")
         Nodes.run("ip", "link", "set", "lo", "up")
         for name, text in (("hosts", ""), ("resolv.conf", "nameserver 127.0.0.1\n")):
             (self.service.folder / name).write_text(text)

@@ -112,7 +112,7 @@ def enter_own_network(service: Service) -> Path | None:
     """Processes then run alone in a network that has only loopback. Returns their /etc/hosts."""
     hosts = service.folder / "hosts"
     hosts.touch()
-    service.wrapper = ["unshare", "--map-root-user", "--mount", "--net", "sh", "-c",
+    service.wrapper = ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--mount", "--net", "sh", "-c",
                        'ip link set lo up && mount --bind "$0" /etc/hosts && exec "$@"', str(hosts)]
     if not shutil.which("unshare") or subprocess.run([*service.wrapper, "true"], check=False).returncode != 0:
         print("skipped: listen addresses, which need a network namespace")
