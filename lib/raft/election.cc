@@ -119,6 +119,15 @@ void Elections::GoOnWithElection(absl::Duration stored_for) {
   }
 }
 
+// A disk that has stalled once looks like a slow one, so the extension can be ten times the stall. But the asker has
+// stopped waiting for the others' votes, and may be unable to win without this node's log.
+void Elections::EndWaitForSlowDisks() {
+  Unattached* const role = state_.As<Unattached>();
+  if (role == nullptr || role->election_deadline.is_infinite()) return;
+  if (role->election_deadline > state_.now + state_.timing.ElectionMax())
+    role->election_deadline = state_.now + state_.timing.Election();
+}
+
 void Elections::RunTimersOf(Unattached& role) {
   if (state_.now >= role.ask_at) discovery_.Discover(role);
   if (!state_.SaysNothingNew() && state_.now >= role.election_deadline) roles_.BecomeProspective();
@@ -202,10 +211,13 @@ void Elections::On(const Message& message, const VoteRequest& request) {
   // M-06: also a node that knows itself for an observer answers: the record that made it a voter may be on its way.
   // This node may be the only one that has the last committed record. Another one that has it, too, stands within a
   // moment.
-  if (!IsUpToDate(state_, request.log_end) && MissesLeader(state_)) candidacy_.CampaignAtLatest(kInAMoment);
+  if (!IsUpToDate(state_, request.log_end) && MissesLeader(state_)) {
+    candidacy_.CampaignAtLatest(kInAMoment);
+    if (request.pre_vote) EndWaitForSlowDisks();
+  }
   granted = GrantsVote(state_, message, request, history_.AnnouncedBy(message.from.id));
   if (request.pre_vote) {
-    // M-08: nothing is written, no timer and no last-contact time moves.
+    // M-08: nothing is written, no timer is put off, and no last-contact time moves.
     Prospective* const rival = state_.As<Prospective>();
     if (rival != nullptr && RanksBefore(message.from, request.log_end)) rival->saw_better_asker = true;
   } else if (granted && state_.voted_for.id == kNoNode) {

@@ -48,6 +48,7 @@ class Elections {
 
  private:
   void PreElectionFailed();
+  void EndWaitForSlowDisks();
   void CastVote(const Message& message, const VoteRequest& request);
   bool RanksBefore(const ReplicaKey& asker, const LogPosition& asker_end) const;
 

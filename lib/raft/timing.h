@@ -37,6 +37,7 @@ class Timing {
 
   // Uniform in [T, 2T): two voters that lost the same leader seldom wake together.
   [[nodiscard]] absl::Duration Election() const { return t_.election + Below(t_.election); }
+  [[nodiscard]] absl::Duration ElectionMax() const { return 2 * t_.election; }
   // After the n-th failure in a row (1 and up): random in [0, 10 ms x 2^n), capped, and never nothing. It starts low
   // because a round takes a few milliseconds in one room, not a network's worst case; where the last round took longer,
   // that counts: two whose waits differ by less than a round trip collide again.

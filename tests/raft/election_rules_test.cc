@@ -106,6 +106,24 @@ TEST_CASE("M-01: a candidacy leaves, and counts its own vote, only after it is s
   CHECK(one.core->role() == ReplicaRole::kLeader);
 }
 
+TEST_CASE("after a stall, a voter stops waiting for slow disks once an older log asks for a pre-vote",
+          "[unmonitored]") {
+  const bool has_voted = GENERATE(false, true);
+  const bool is_shorter = GENERATE(false, true);
+  CAPTURE(has_voted, is_shorter);
+  const absl::Duration stall = absl::Seconds(30);
+  OneCore one({.log = OneCore::Log(0, 4, 1)});
+  one.Store();
+  one.Request(2, Vote(5, has_voted ? 4 : 3, 1));
+  one.Wait(stall);
+  one.Store();
+  REQUIRE(one.Last<VoteResponse>()->granted == has_voted);
+  one.Request(3, Vote(5, is_shorter ? 3 : 4, 1, true));
+  const absl::Duration wait = UntilItStands(one);
+  CHECK(wait >= QuorumTimeouts().election);
+  CHECK((wait <= 2 * QuorumTimeouts().election) == is_shorter);
+}
+
 TEST_CASE("M-01: a sole voter leads only after its vote is stored, and commits only what is durable (M-14)") {
   OneCore one({.voters = {1}});
   CHECK(one.core->role() == ReplicaRole::kCandidate);
