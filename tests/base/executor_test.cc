@@ -98,16 +98,20 @@ TEST_CASE("timers run in the order of their time, cancelled ones never", "[base]
   std::vector<int> order;
   Latch done;
   auto executor = ThreadExecutorFactory()->MakeSerial("test");
-  const Instant now = SystemClock()->Now();
-  executor->PostAt(now + absl::Milliseconds(20), [&] {
-    order.push_back(2);
-    done.Set();
+  std::vector<bool> cancels;
+  // No timer can run during this task, however long the machine pauses it.
+  executor->Post([&] {
+    const Instant now = SystemClock()->Now();
+    executor->PostAt(now + absl::Milliseconds(20), [&] {
+      order.push_back(2);
+      done.Set();
+    });
+    executor->PostAt(now + absl::Milliseconds(5), [&] { order.push_back(1); });
+    const Executor::TimerId cancelled = executor->PostAt(now + absl::Milliseconds(10), [&] { order.push_back(9); });
+    cancels = {executor->Cancel(cancelled), executor->Cancel(cancelled)};
   });
-  executor->PostAt(now + absl::Milliseconds(5), [&] { order.push_back(1); });
-  const Executor::TimerId cancelled = executor->PostAt(now + absl::Milliseconds(10), [&] { order.push_back(9); });
-  CHECK(executor->Cancel(cancelled));
-  CHECK_FALSE(executor->Cancel(cancelled));
   REQUIRE(done.Wait());
+  CHECK(cancels == std::vector<bool>{true, false});
   CHECK(order == std::vector<int>{1, 2});
 }
 
