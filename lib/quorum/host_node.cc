@@ -498,7 +498,7 @@ void HostNode::CaptureForPeer(CaptureDone done) {
 
 void HostNode::SnapshotTaken(LogPosition position) {
   if (restore_.backup() != nullptr) PostInOrder([this] { restore_.Discard(); });
-  if (database_ != nullptr) apply_->Post([this, position] { database_->SetSnapshotEnd(position.end); });
+  if (database_ != nullptr) apply_->Post([this, position] { database_->NoteSnapshot(position.end); });
 }
 
 void HostNode::HistoryChanged(const raft::HistoryStatus& status) {

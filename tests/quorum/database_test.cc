@@ -1,4 +1,5 @@
 // A DiskStateMachine under whole nodes: restarts, checkpoints, databases that don't belong to the log, and conversion.
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <set>
@@ -114,7 +115,41 @@ TEST_CASE("A restart applies only what the database lacks, and remembers results
   CHECK(cluster.CountCheckpoints() == 0);
 }
 
-TEST_CASE("A large note makes a snapshot take over its results", "[quorum][database]") {
+TEST_CASE("Results survive the loss of the newest snapshot", "[quorum][database]") {
+  const int snapshots = GENERATE(1, 2, 3);
+  const bool restarts_first = GENERATE(false, true);
+  DatabaseCluster cluster(1);
+  const auto start = [&] {
+    REQUIRE(cluster.Start(1).ok());
+    REQUIRE(cluster.AwaitLeader() == 1);
+  };
+  cluster.StartAll();
+  REQUIRE(cluster.AwaitLeader() == 1);
+  const SessionId session = OpenSessionAt(cluster, 1).value();
+  const auto add_ten = [&](int sequence) {
+    return ProposeWithId(cluster, 1, {"10"}, {session, static_cast<uint64_t>(sequence), 0});
+  };
+  for (int sequence = 1; sequence <= snapshots; ++sequence) {
+    REQUIRE(add_ten(sequence).ok());
+    REQUIRE(cluster.TakeSnapshot(1).ok());
+  }
+  if (restarts_first) {
+    cluster.Kill(1);
+    start();
+  }
+  ProposeOnes(cluster, 1, 1);  // stores a note after the last snapshot
+  cluster.Kill(1);
+  REQUIRE(cluster.At(1).files.Remove(std::ranges::max(SnapshotFiles(cluster, 1))).ok());
+  start();
+  for (int sequence = 1; sequence <= snapshots; ++sequence) {
+    const absl::StatusOr<Proposed> repeated = add_ten(sequence);
+    INFO(repeated.status());
+    REQUIRE(repeated.ok());
+    CHECK(repeated->results.at(0) == std::to_string(10 * sequence));
+  }
+}
+
+TEST_CASE("Large notes make snapshots take over their results", "[quorum][database]") {
   DatabaseCluster cluster(1);
   cluster.StartAll();
   REQUIRE(cluster.AwaitLeader() == 1);
@@ -122,7 +157,11 @@ TEST_CASE("A large note makes a snapshot take over its results", "[quorum][datab
   for (uint64_t sequence = 1; sequence <= 12; ++sequence) {
     REQUIRE(ProposeWithId(cluster, 1, std::vector<std::string>(1000, "1"), {session, sequence, 0}).ok());
   }
-  CHECK(cluster.Await([&] { return SnapshotOf(cluster, 1).end > Offset(0); }));
+  for (int second = 0; second < 5; ++second) {
+    ProposeOnes(cluster, 1, 1);
+    cluster.executor().RunFor(absl::Seconds(1));
+  }
+  CHECK(cluster.CountLogged(1, "event=snapshot_taken") == 2);  // then both have the results, and notes omit them
 }
 
 TEST_CASE("Only results that stay in the notes earn a snapshot", "[quorum][database]") {

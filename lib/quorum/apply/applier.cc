@@ -237,7 +237,7 @@ absl::Status Applier::Commit(bool has_records) {
   const Instant ended = parts_.clock->Now();
   call_size_.NoteCommit(ended - began);
   parts_.owner->Worked(began, ended);
-  if (note_budget_.Spend(parts_.database->note_bytes(), parts_.database->snapshot_end(), applied_.end, sessions_,
+  if (note_budget_.Spend(parts_.database->note_bytes(), parts_.database->results_begin(), applied_.end, sessions_,
                          began)) {
     parts_.owner->WantSnapshot();
   }
@@ -467,7 +467,7 @@ absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot) {
   const SnapshotHead& head = snapshot.records->head();
   absl::Status status = database.CheckFits(head.position.end, head.position, snapshot.append_time_ms);
   if (!status.ok()) return status;
-  database.SetSnapshotEnd(head.position.end);
+  database.NoteSnapshot(head.position.end);
   database.NoteVoters(head.voters.voters);
   // A node starts only from a small snapshot that its database has reached (StoreRecovery).
   if (head.kind == SnapshotKind::kSmall) return absl::OkStatus();

@@ -32,7 +32,7 @@ bool IsOversized(const std::string& result) {
 absl::Status ResultsWereDropped(Offset offset) {
   return MakeError(Reason::kTooLarge, Outcome::kUnknown,
                    absl::StrCat("the proposal was applied at offset ", offset.value(),
-                                ", but its results were too large to be kept"));
+                                ", but its results were too large to be kept, or were in damaged snapshots"));
 }
 
 // Returns the size of the results. The function adds a fixed overhead for each result, so that even empty results count

@@ -188,6 +188,7 @@ absl::StatusOr<StartingState> Database::Resume(const RecoveredStores& stores) {
   }
   if (status.ok() && state.election.has_value()) status = SetHistory(state.election->standing.history);
   if (!status.ok()) return status;
+  for (const LogPosition snapshot : stores.snapshots) NoteSnapshot(snapshot.end);
   return StartingState{stored(), note_.precedes_log};
 }
 
@@ -308,6 +309,10 @@ std::vector<std::string> Database::TakeResults(Offset offset) {
   return found.empty() ? std::vector<std::string>() : std::move(found.mapped());
 }
 
+void Database::NoteSnapshot(Offset end) {
+  if (end > newest_snapshot_end_) results_begin_ = std::exchange(newest_snapshot_end_, end);
+}
+
 absl::Status Database::Store(const DatabaseNote& note, std::string bytes) {
   absl::Status stored = Call("Commit", [&] { return machine_->Commit(bytes); });
   if (!stored.ok()) return stored;
@@ -326,7 +331,7 @@ absl::Status Database::Commit(LogPosition position, int64_t append_time_ms, bool
   note.is_unwritten = note.has_records && is_new_;
   if (note == note_ && !has_records) return absl::OkStatus();
   NoteEncoder encoder(note);
-  sessions.ForEachResult(snapshot_end_,
+  sessions.ForEachResult(results_begin_,
                          [&](const Proposed& response) { encoder.AddResults(response.base_offset, response.results); });
   return Store(note, std::move(encoder).Finish());
 }

@@ -68,9 +68,11 @@ class Database {
   [[nodiscard]] VersionsReport stored_versions() const {
     return {note_.versions, !note_.has_records || note_.is_unwritten};
   }
-  // The sessions' results below `end` are in a durable snapshot, so notes can omit them.
-  void SetSnapshotEnd(Offset end) { snapshot_end_ = std::max(snapshot_end_, end); }
-  [[nodiscard]] Offset snapshot_end() const { return snapshot_end_; }
+  // A durable snapshot has the sessions' results below `end`.
+  void NoteSnapshot(Offset end);
+  // Notes omit the results below this offset. It is the older snapshot's end, because a start goes back to that one if
+  // the newest is damaged.
+  [[nodiscard]] Offset results_begin() const { return results_begin_; }
   // Whether the note lacks a new history, although no record may have been applied since.
   [[nodiscard]] bool has_old_history() const { return note_.has_records && note_.history != history_; }
   [[nodiscard]] size_t note_bytes() const { return note_bytes_; }
@@ -133,7 +135,8 @@ class Database {
   StateMarks marks_;
   StateVersions versions_;
   bool is_new_ = true;
-  Offset snapshot_end_;
+  Offset newest_snapshot_end_;
+  Offset results_begin_;
   bool makes_checkpoint_ = false;
   std::vector<Task> after_checkpoint_;
 };

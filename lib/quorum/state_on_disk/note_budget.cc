@@ -21,10 +21,10 @@ size_t BytesInNote(const Proposed& response) {
 
 }  // namespace
 
-bool NoteBudget::Spend(size_t note_bytes, Offset snapshot_end, Offset end, const SessionTable& sessions, Instant now) {
-  if (std::exchange(snapshot_end_, snapshot_end) != snapshot_end) repeated_bytes_ = 0;
+bool NoteBudget::Spend(size_t note_bytes, Offset begin, Offset end, const SessionTable& sessions, Instant now) {
+  if (std::exchange(begin_, begin) != begin) repeated_bytes_ = 0;
   if (++commits_ % kCommitsPerRound == 0 && !snapshots_are_whole_) {
-    sessions.ForEachResult(snapshot_end, [this](const Proposed& response) {
+    sessions.ForEachResult(begin, [this](const Proposed& response) {
       if (response.base_offset < round_start_) repeated_bytes_ += kCommitsPerRound * BytesInNote(response);
     });
     round_start_ = end;

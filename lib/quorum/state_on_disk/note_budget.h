@@ -20,13 +20,13 @@ namespace quorate::quorum {
 
 class NoteBudget {
  public:
-  // Counts a commit whose note has the results from `snapshot_end` to `end`. Returns whether a snapshot is due.
-  bool Spend(size_t note_bytes, Offset snapshot_end, Offset end, const SessionTable& sessions, Instant now);
+  // Counts a commit whose note has the results from `begin` to `end`. Returns whether a snapshot is due.
+  bool Spend(size_t note_bytes, Offset begin, Offset end, const SessionTable& sessions, Instant now);
   // A snapshot that copies the whole state costs more than repeated results do.
   void set_snapshots_are_whole(bool are_whole) { snapshots_are_whole_ = are_whole; }
 
  private:
-  Offset snapshot_end_;
+  Offset begin_;
   Offset round_start_;  // the database's position before the present round of commits
   uint64_t commits_ = 0;
   uint64_t repeated_bytes_ = 0;  // since the last snapshot

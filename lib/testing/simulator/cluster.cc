@@ -278,7 +278,7 @@ absl::Status Cluster::Launch(Node* node) {
   dependencies.executors = node->machine.executors();
   dependencies.observer = node->observer.get();
   if (trace_) dependencies.log_sink = std::make_shared<TraceSink>(scheduler_, index, trace_);
-  if (config_.database != 0 || subject_.has_real_database) OpenDatabase(node, &dependencies);
+  if (has_databases()) OpenDatabase(node, &dependencies);
   dependencies.on_fault = [this, index, life](absl::Status cause) { Halted(index, life, cause); };
   absl::StatusOr<std::unique_ptr<QuorumNode>> made = QuorumNode::Create(OptionsOf(*node), std::move(dependencies));
   if (!made.ok()) return made.status();

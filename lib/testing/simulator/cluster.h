@@ -71,6 +71,7 @@ class Cluster {
     bool heals = false;             // its stores and its transport can repair its log
     bool vote_file_failed = false;  // the store is dead, even if only a write in the background has noticed
     bool names_all_nodes = false;   // as its bootstrap servers; otherwise only the first voters
+    int rotten_snapshots = 0;
     std::optional<Rot> rot;
     std::optional<LostFiles> lost_files;
     bool lost = false;           // its disk went back in time: nothing more is expected of it
@@ -93,6 +94,7 @@ class Cluster {
   [[nodiscard]] const std::vector<Voter>& initial_voters() const { return voters_; }
   RealFiles& real_files() { return real_files_; }
   Subject& subject() { return subject_; }
+  [[nodiscard]] bool has_databases() const { return config_.database != 0 || subject_.has_real_database; }
 
   // Called when a process is gone, before its objects are destroyed; and afterwards.
   std::function<void(int node)> on_death;

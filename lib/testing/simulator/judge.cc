@@ -145,10 +145,12 @@ class Replay {
                                         proposals_.begin()->first.value(), " and isn't in the committed history"));
   }
 
-  // A session may drop a result only to stay within its limits.
+  // A session may drop a result only to stay within its limits, or with its snapshots.
   void CheckResultsWereKept() {
     if (largest_result_ > limits::kSessionResultBytesMax || result_bytes_ > limits::kSessionResultsBytesMax) return;
-    const auto call = std::ranges::find_if(clients_->calls(), &Call::lacked_result);
+    const auto call = std::ranges::find_if(clients_->calls(), [this](const Call& each) {
+      return each.lacked_result && each.called >= answers_.results_lost_at;
+    });
     if (call == clients_->calls().end()) return;
     referee_->Fail("I-21", absl::StrCat(Name(*call), " was repeated, and its small result hadn't been kept"));
   }

@@ -47,7 +47,8 @@ struct AnswerTable {
   std::vector<absl::Time> times;  // by offset
   // All that state machines have scheduled. No client proposes these records, and each may come any number of times.
   std::set<std::string, std::less<>> scheduled;
-  bool schedules = true;  // false: the state machines have no timers any more, so that the quorum can come to rest
+  Instant results_lost_at;  // a repetition of an earlier call may lack its result (record_rot.cc)
+  bool schedules = true;    // false: the state machines have no timers any more, so that the quorum can come to rest
   // Gets everybody's state after each record; null: states are compared now and then.
   StateTable* states = nullptr;
 };

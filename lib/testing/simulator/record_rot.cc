@@ -25,6 +25,7 @@ struct RotTarget {
   uint64_t bytes;
   Offset begin;  // the records that it costs
   Offset end;
+  bool is_snapshot = false;
 };
 
 // Opens what a power cut would leave, without repairing it.
@@ -102,7 +103,7 @@ std::vector<RotTarget> RotTargets(Cluster* cluster, int index, Random* random, O
                                               id->end > std::min(replica.applied, replica.core->snapshot().end));
       if (kind > 2 || may_load) continue;
       const auto harm = kind == 0 ? RotTarget::Harm::kRemoval : RotTarget::Harm::kBit;
-      targets.push_back({harm, path, 0, files.Contents(path).size(), Offset(0), id->end});
+      targets.push_back({harm, path, 0, files.Contents(path).size(), Offset(0), id->end, /*is_snapshot=*/true});
     } else if (const auto base = storage::ParseSegmentName(name)) {
       if (kind == 3) targets.push_back({RotTarget::Harm::kBit, path, 0, storage::SegmentHeader::kBytes, *base, *base});
       if (kind <= 3) continue;
@@ -152,6 +153,13 @@ bool LeavesACopy(Cluster* cluster, int index, const RotTarget& target, Offset sn
   return all_vote && voters->second.size() >= 3 && target.begin >= referee.history().committed_end();
 }
 
+// A database's note makes up for one snapshot, if the member has taken that itself.
+void NoteRottenSnapshot(Cluster* cluster, int index, Offset end) {
+  const bool is_from_peer = cluster->referee().At(index).reset_to == end;
+  if (++cluster->At(index).rotten_snapshots > 1 || is_from_peer)
+    cluster->answers().results_lost_at = cluster->scheduler().now();
+}
+
 }  // namespace
 
 absl::Status CheckRepaired(Cluster* cluster, int index) {
@@ -176,6 +184,7 @@ bool RotRecords(Cluster* cluster, int index, Random* random) {
   Replica& replica = cluster->referee().At(index);
   replica.damage.emplace_back(target.begin, target.end);
   replica.damaged_since_open = true;
+  if (target.is_snapshot && cluster->has_databases()) NoteRottenSnapshot(cluster, index, target.end);
   if (node.up && OtherCopies(cluster, index, replica.voters(), target.end) == 0 &&
       target.end > replica.high_watermark) {
     node.excuse = "it has lost the only copy of an uncommitted batch";
