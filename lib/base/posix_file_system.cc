@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -274,19 +275,21 @@ class PosixFile final : public Recognizable<PosixFile, File> {
 // 30 ms. So only writes to several files at once open the context.
 class PosixDirectIo final : public DirectIo {
  public:
+  // The buffer bypasses malloc. Once glibc has freed so large a block, each of its arenas keeps twice that size, and
+  // the advice for huge pages would stay on the application's heap.
   static absl::StatusOr<std::unique_ptr<DirectIo>> Create() {
-    Memory memory(static_cast<char*>(std::aligned_alloc(kHugePageBytes, kBufferBytes)), &std::free);
-    if (memory == nullptr) return absl::UnimplementedError("no memory for direct I/O");
-    platform::PreferHugePages(memory.get(), kBufferBytes);
-    return std::unique_ptr<DirectIo>(new PosixDirectIo(std::move(memory)));
+    void* const mapping = ::mmap(nullptr, kMappedBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (mapping == MAP_FAILED) return absl::UnimplementedError("no memory for direct I/O");
+    return std::unique_ptr<DirectIo>(new PosixDirectIo(mapping));
   }
   ~PosixDirectIo() override {
     if (context_.has_value()) platform::CloseAio(*context_);
+    ::munmap(mapping_, kMappedBytes);
   }
   PosixDirectIo(const PosixDirectIo&) = delete;
   PosixDirectIo& operator=(const PosixDirectIo&) = delete;
 
-  absl::Span<char> buffer() override { return {memory_.get(), kBufferBytes}; }
+  absl::Span<char> buffer() override { return {static_cast<char*>(buffer_), kBufferBytes}; }
 
   absl::Status Attach(File* file) override {
     if (PosixFile::Recognize(file) == nullptr) return absl::UnimplementedError("no direct I/O for a wrapped file");
@@ -325,11 +328,14 @@ class PosixDirectIo final : public DirectIo {
   }
 
  private:
-  using Memory = std::unique_ptr<char, void (*)(void*)>;
   static constexpr size_t kHugePageBytes = 2u << 20;
   static constexpr size_t kBufferBytes = 2 * kHugePageBytes;
+  static constexpr size_t kMappedBytes = kBufferBytes + kHugePageBytes;  // with room to align the buffer
 
-  explicit PosixDirectIo(Memory memory) : memory_(std::move(memory)) {}
+  explicit PosixDirectIo(void* mapping) : mapping_(mapping), buffer_(mapping) {
+    size_t space = kMappedBytes;
+    platform::PreferHugePages(std::align(kHugePageBytes, kBufferBytes, buffer_, space), kBufferBytes);
+  }
 
   static const std::string& PathOf(File* file) { return static_cast<PosixFile*>(file)->path(); }
 
@@ -360,7 +366,8 @@ class PosixDirectIo final : public DirectIo {
     return status.ok() ? write.file->Sync() : status;
   }
 
-  const Memory memory_;
+  void* const mapping_;
+  void* buffer_;
   std::optional<platform::AioContext> context_;
   absl::Status refusal_;  // of further files
 };
