@@ -38,7 +38,7 @@ class Quorate(ConanFile):  # type: ignore[misc]
     def export_sources(self) -> None:
         for name in ("CMakeLists.txt", "README.md", "CHANGELOG.md", "LICENSE"):
             copy(self, name, self.checkout(), self.export_sources_folder)
-        for folder in ("cmake", "docs", "include", "lib", "proto"):
+        for folder in ("cmake", "docs", "examples", "include", "lib", "proto"):
             copy(self, "*", self.checkout() / folder, Path(self.export_sources_folder) / folder)
 
     def validate(self) -> None:
