@@ -41,7 +41,12 @@ void SharedWindow::Finish(Window::Step step, Ticket& ticket) {
 SharedWindow::Level SharedWindow::Measure(Instant now) {
   const MutexLock lock(mutex_);
   WriteOff(now);
-  return {open_, window_.Limit(/*is_short=*/PaysDown(now + -kShortAfterPayDown)), window_.lasting(), window_.cost()};
+  const Workload limit = window_.Limit(/*is_short=*/PaysDown(now + -kShortAfterPayDown));
+  // A window of bytes takes longer than its span only because of the fixed time of a commit. If that counted, only
+  // fresh proposals would fit, and a group with an older one in front would lose every turn.
+  Cost cost = window_.cost();
+  cost.per_byte = std::min(cost.per_byte, window_.Span() / static_cast<double>(limit.bytes));
+  return {open_, limit, window_.lasting(), cost};
 }
 
 Instant SharedWindow::NoteHeld(Instant now) {

@@ -3,6 +3,7 @@
 #include <array>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -88,13 +89,38 @@ class LoadScene {
                             [&] { return change == Change::kMove ? Move(lag) : Restart(per_record, lag); }));
   }
 
+  // The syncs take much of a write's timeout, and the bytes fill the hosts' windows. No group may starve.
+  void RunSlowDisks() {
+    const QuorumHostOptions usual;
+    world_.options.storage.segment_bytes = usual.storage.segment_bytes;
+    world_.options.log_bytes = usual.log_bytes;
+    world_.options.disk_reserve_bytes = 0;
+    if (!AwaitCalm(world_)) return world_.Fail("the groups don't begin");
+    padding_ = 4000;
+    // Half of the runs begin with windows that were measured on fast disks.
+    if (world_.random.Below(2) == 0) Offer(absl::Milliseconds(10), absl::Seconds(1));
+    const absl::Duration latency = absl::Milliseconds(600) + world_.Draw(absl::Milliseconds(300));
+    for (SimHost& sim : world_.hosts) sim.machine->SlowDisk(latency);
+    const absl::Duration every = absl::Milliseconds(200) / world_.group_count();
+    Offer(every, 2 * OverloadTrial::kPeriod);
+    served_->clear();
+    const auto calls = Offer(every, periods_ * OverloadTrial::kPeriod);
+    const std::string text = absl::StrCat("with syncs of up to ", absl::FormatDuration(latency), ", ", served_->size(),
+                                          " of ", world_.group_count(), " groups are served; ", calls->Text());
+    world_.Say("load: " + text);
+    if (served_->size() < world_.groups.size()) world_.Fail(text);
+  }
+
  private:
   int LastLeader(int group) const { return world_.groups[group].stories.back().leaders.rbegin()->second; }
 
   void Write(absl::Duration timeout, const OverloadTrial::Ended& ended) {
     const auto group = static_cast<int>(world_.random.Below(busy_groups_));
     const Proposal proposal{.records = {"nothing " + std::string(padding_, '.')}, .timeout = timeout};
-    const auto done = [ended](const absl::StatusOr<Proposed>& result) { ended(result.status()); };
+    const auto done = [ended, served = served_, group](const absl::StatusOr<Proposed>& result) {
+      if (result.ok()) served->insert(group);
+      ended(result.status());
+    };
     QuorumNode* const node =
         world_.NodeOf(callers_.empty() ? LastLeader(group) : callers_[world_.random.Below(callers_.size())], group);
     if (node == nullptr) return ended(absl::UnavailableError("the host is down"));
@@ -223,6 +249,7 @@ class LoadScene {
   int periods_;
   size_t busy_groups_ = world_.groups.size();
   size_t padding_ = 0;
+  const std::shared_ptr<std::set<int>> served_ = std::make_shared<std::set<int>>();  // the groups with a success
   std::vector<int> callers_;  // the hosts that call Write; if there are none, the leaders call Propose
   OverloadTrial trial_{[this](absl::Duration timeout, const OverloadTrial::Ended& ended) { Write(timeout, ended); },
                        [this](absl::Duration span) { world_.RunFor(span); }, [this] { return ReportsOverload(); },
@@ -260,6 +287,10 @@ void RunUnevenLoad(World& world, uint64_t seed) {
   const uint64_t scene = seed / 4 % 3;
   LoadScene(world, 6).RunUneven(scene == 2 ? 10 : 2, /*ends_sick=*/scene == 1);
 }
+
+Shape ShapeForSlowDisks(uint64_t /*seed*/) { return {.hosts = 3, .groups = 90, .has_usual_groups = true}; }
+
+void RunSlowDisks(World& world, uint64_t /*seed*/) { LoadScene(world, 8).RunSlowDisks(); }
 
 void RunLoad(World& world, uint64_t seed, bool is_large) {
   LoadScene(world, is_large ? 12 : 3).Run(static_cast<Strain>(seed % kStrains));

@@ -129,6 +129,7 @@ int main(int argc, char** argv) {
   bool large_load = false;
   bool uneven_load = false;
   bool mixed_load = false;
+  bool slow_disks = false;
   quorate::testing::FlagParser parser("Runs the groups of several QuorumHosts through faults, in virtual time");
   parser.Add("--first", &first, "the first seed");
   parser.Add("--last", &last, "the last seed; default: the first");
@@ -141,6 +142,7 @@ int main(int argc, char** argv) {
   parser.Add("--large-load", &large_load, "the same with 1,000 groups, for a minute");
   parser.Add("--uneven-load", &uneven_load, "overloads hosts of different speeds");
   parser.Add("--mixed-load", &mixed_load, "mixes deadlines under overload, also during a restart or a move");
+  parser.Add("--slow-disks", &slow_disks, "overloads hosts whose disks are all slow, and checks that no group starves");
   parser.Add("--mutants", &mutants, "checks that each seeded bug is found");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   namespace sim = quorate::multiraft::sim;
@@ -150,6 +152,7 @@ int main(int argc, char** argv) {
   if (large_load) run = sim::RunLoadSeed<true>;
   if (uneven_load) run = sim::RunSceneSeed<sim::ShapeForUnevenLoad, sim::RunUnevenLoad>;
   if (mixed_load) run = sim::RunSceneSeed<sim::ShapeForMixedLoad, sim::RunMixedLoad>;
+  if (slow_disks) run = sim::RunSceneSeed<sim::ShapeForSlowDisks, sim::RunSlowDisks>;
   return (mutants ? sim::FindSeededBugs() : sim::RunSeeds(run, first, std::max(first, last), twice, verbose)) == 0 ? 0
                                                                                                                    : 1;
 }

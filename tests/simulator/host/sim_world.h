@@ -204,6 +204,8 @@ Shape ShapeForUnevenLoad(uint64_t seed);
 void RunUnevenLoad(World& world, uint64_t seed);
 Shape ShapeForMixedLoad(uint64_t seed);
 void RunMixedLoad(World& world, uint64_t seed);
+Shape ShapeForSlowDisks(uint64_t seed);
+void RunSlowDisks(World& world, uint64_t seed);
 
 }  // namespace quorate::multiraft::sim
 
