@@ -72,7 +72,7 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   8: topics of an application's data plane
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 12;
+inline constexpr int16_t kQuorateVersionMax = 13;
 // The first level whose records, messages and disk formats release 0.2 can't read.
 inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;
@@ -84,6 +84,8 @@ inline constexpr int16_t kQuorateVersionShareGroups = 9;  // and the settings of
 // Workers, committed releases, and what the controller remembers about the placement of applications.
 inline constexpr int16_t kQuorateVersionClusterMembers = 10;
 inline constexpr int16_t kQuorateVersionRaftTopics = 11;
+// The first level whose records and rules release 1.1 doesn't know.
+inline constexpr int16_t kQuorateVersionSafeDefaults = 13;
 
 // A quorum recovery (quorate/quorum_recovery.h) raises this feature above 0, because the restored settings may be
 // outdated. Brokers then delete nothing by themselves, and neither should an application's own data plane. The operator

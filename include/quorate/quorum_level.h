@@ -20,7 +20,7 @@
 namespace quorate {
 
 inline constexpr int16_t kQuorumLevelMin = 1;  // of a quorum whose level has never risen, as under release 0.4
-inline constexpr int16_t kQuorumLevelMax = 6;  // the highest that this release knows
+inline constexpr int16_t kQuorumLevelMax = 7;  // the highest that this release knows
 
 }  // namespace quorate
 
