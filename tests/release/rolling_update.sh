@@ -38,10 +38,19 @@ upgrade_entry_points() {
     "$SETUP_BUILD"/{bin/quorate,tests/processes/entry_points/entry_point} "$old" "$1"
 }
 
-upgrade_entry_points 1.0.0
-"$SETUP_PYTHON" -B "$here/../processes/entry_points/mixed_clients.py" \
-  "$SETUP_BUILD"/{bin/quorate,tests/processes/entry_points/entry_point} "$old"
+mix_clients() {
+  provide "$1" entry_point --quick
+  "$SETUP_PYTHON" -B "$here/../processes/entry_points/mixed_clients.py" \
+    "$SETUP_BUILD"/{bin/quorate,tests/processes/entry_points/entry_point} "$old" "$1"
+}
+
+upgrade_entry_points 1.1.0
+mix_clients 1.1.0
 if $only_last; then exit 0; fi
+provide 1.1.0 quorate --quick
+"$SETUP_PYTHON" -B "$here/../processes/operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
+upgrade_entry_points 1.0.0
+mix_clients 1.0.0
 provide 1.0.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../processes/operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
 upgrade_entry_points 0.5.0

@@ -1,6 +1,6 @@
-"""Lets the clients and members of this release and of release 1.0 call each other, in both directions.
+"""Lets the clients and members of this release and of RELEASE call each other, in both directions.
 
-    mixed_clients.py QUORATE PROGRAM OLD_PROGRAM
+    mixed_clients.py QUORATE PROGRAM OLD_PROGRAM RELEASE
 
 Both programs are entry_point. Each kind of client writes and reads at the leader, and through a follower of the other
 release, without and with TLS and `authorize`.
@@ -15,7 +15,8 @@ from rig import CLIENT, IDS, Nodes, Service, eventually, require, service
 # isort: split
 from levels import RELEASED  # rig.py adds its folder to the path
 
-QUORATE, NEW, OLD = sys.argv[1:4]
+QUORATE, NEW, OLD, RELEASE = sys.argv[1:5]
+OLD_NEEDS_GRPC = RELEASE == "1.0.0"
 CLIENTS = {"old": (OLD, {}), "new": (NEW, {}), "new without gRPC": (NEW, {"without_grpc": 1})}
 
 
@@ -48,15 +49,15 @@ def lead_with_the_first_release(made: Service, other: str, **settings: object) -
 def call_each_other(leads: str, follows: str, is_secured: bool, follower_has_grpc: bool) -> None:
     with service("member", QUORATE, leads) as made:
         keys = certify(made, "member", "alice", "bob") if is_secured else {}
-        made.found(level=RELEASED["1.0.0"].quorum, **keys.get("member", {}))
+        made.found(level=RELEASED[RELEASE].quorum, **keys.get("member", {}))
         leader, follower = lead_with_the_first_release(made, follows,
                                                        **({} if follower_has_grpc else {"without_grpc": 1}))
         for (name, (program, own)), mode, forwards in itertools.product(CLIENTS.items(), ({}, {"unary": 1}), (0, 1)):
-            if name == "old" and not follower_has_grpc:
+            if name == "old" and OLD_NEEDS_GRPC and not follower_has_grpc:
                 continue
             settings = own | mode | ({"forwarding": 1} if forwards else {})
             start_client(made, program, follower, **settings, **keys.get("alice", {}))
-            if forwards and is_secured and not follower_has_grpc:
+            if forwards and is_secured and OLD_NEEDS_GRPC and not follower_has_grpc:
                 if not mode:
                     eventually("the refusal names its remedy", lambda: "QuorumMember::Open" in made.write(CLIENT).text)
             else:
@@ -88,5 +89,7 @@ if __name__ == "__main__":
     with ProcessPoolExecutor(2) as processes:
         runs = [processes.submit(call_each_other, leads, follows, is_secured, has_grpc) for is_secured in (False, True)
                 for leads, follows, has_grpc in ((OLD, NEW, True), (NEW, OLD, True), (OLD, NEW, False))]
-        for run in [*runs, processes.submit(fall_back_without_threads)]:
+        if OLD_NEEDS_GRPC:
+            runs.append(processes.submit(fall_back_without_threads))
+        for run in runs:
             run.result()
