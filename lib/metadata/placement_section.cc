@@ -81,6 +81,29 @@ absl::Status PlacementSection::Apply(const RaftGroupRecord& record, const ImageS
   return StoreForPartition(record, image.topics(), groups_, digest_);
 }
 
+void PlacementSection::SetFactor(const TopicId& topic, FactorChoice choice) {
+  if (const FactorRecord* old = factors_.Find(topic)) {
+    TakeFrom(digest_, HashPlacement(*old));
+    factors_.Erase(topic);
+  }
+  if (choice == FactorChoice::kUnknown) return;
+  const FactorRecord record{topic, choice};
+  AddTo(digest_, HashPlacement(record));
+  factors_.Set(topic, record);
+}
+
+absl::Status PlacementSection::Apply(const FactorRecord& record, const ImageState& image, Changes*) {
+  if (!image.topics().FindTopicSlot(record.topic).has_value())
+    return Contradiction(absl::StrCat("topic ", record.topic.ToString(), " gets a factor, but doesn't exist"));
+  SetFactor(record.topic, record.factor);
+  return absl::OkStatus();
+}
+
+absl::Status PlacementSection::Apply(const TopicRecord& record, const ImageState&, Changes*) {
+  SetFactor(record.id, record.factor);
+  return absl::OkStatus();
+}
+
 absl::Status PlacementSection::Apply(const ConfigRecord& record, const ImageState& image, Changes*) {
   if (record.resource.type != ConfigResourceType::kTopic || record.key != kDataPlaneKey) return absl::OkStatus();
   const Slot* const slot = image.topics().topic_by_name.Find(absl::string_view(record.resource.name));
@@ -91,6 +114,7 @@ absl::Status PlacementSection::Apply(const ConfigRecord& record, const ImageStat
 
 absl::Status PlacementSection::Apply(const RemoveTopicRecord& record, const ImageState&, Changes*) {
   topics_.Erase(record.id);
+  SetFactor(record.id, FactorChoice::kUnknown);
   ErasePlacementsOf(record.id, pins_, digest_);
   ErasePlacementsOf(record.id, refusals_, digest_);
   ErasePlacementsOf(record.id, groups_, digest_);
@@ -103,11 +127,17 @@ std::optional<Record> PlacementSection::Cursor::Next(const ImageState& image) {
   if (const RefusalsRecord* refusals = PlacementAfter(refusals_, section.refusals())) return *refusals;
   if (const NodeHistoryRecord* history = PlacementAfter(history_, section.histories())) return *history;
   if (const RaftGroupRecord* group = PlacementAfter(group_, section.groups())) return *group;
+  if (const FactorRecord* factor = PlacementAfter(factor_, section.factors())) return *factor;
   return std::nullopt;
 }
 
 const PlacementSection& PlacementOf(const MetadataImage& image) {
   return std::get<PlacementSection>(image.state().sections);
+}
+
+FactorChoice FactorChoiceOf(const MetadataImage& image, const TopicId& topic) {
+  const FactorRecord* const record = PlacementOf(image).factors().Find(topic);
+  return record == nullptr ? FactorChoice::kUnknown : record->factor;
 }
 
 bool KeepsFailing(const MetadataImage& image, const RefusalsRecord& refusals) {

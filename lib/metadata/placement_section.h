@@ -19,9 +19,9 @@ namespace quorate::metadata {
 
 class PlacementSection {
  public:
-  using Applied =
-      RecordTypes<PinRecord, RefusalsRecord, NodeHistoryRecord, RaftGroupRecord, ConfigRecord, RemoveTopicRecord>;
-  using Written = RecordTypes<PinRecord, RefusalsRecord, NodeHistoryRecord, RaftGroupRecord>;
+  using Applied = RecordTypes<PinRecord, RefusalsRecord, NodeHistoryRecord, RaftGroupRecord, FactorRecord, TopicRecord,
+                              ConfigRecord, RemoveTopicRecord>;
+  using Written = RecordTypes<PinRecord, RefusalsRecord, NodeHistoryRecord, RaftGroupRecord, FactorRecord>;
 
   // Publishers act only on the Raft groups, and the topics section names their partitions.
   struct Changes {
@@ -38,12 +38,15 @@ class PlacementSection {
     std::optional<PartitionId> refusals_;
     std::optional<NodeId> history_;
     std::optional<PartitionId> group_;
+    std::optional<TopicId> factor_;
   };
 
   absl::Status Apply(const PinRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const RefusalsRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const NodeHistoryRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const RaftGroupRecord& record, const ImageState& image, Changes* changes);
+  absl::Status Apply(const FactorRecord& record, const ImageState& image, Changes* changes);
+  absl::Status Apply(const TopicRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const ConfigRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const RemoveTopicRecord& record, const ImageState& image, Changes* changes);
 
@@ -52,18 +55,23 @@ class PlacementSection {
   [[nodiscard]] const PersistentMap<PartitionId, RefusalsRecord>& refusals() const { return refusals_; }
   [[nodiscard]] const PersistentMap<NodeId, NodeHistoryRecord>& histories() const { return histories_; }
   [[nodiscard]] const PersistentMap<PartitionId, RaftGroupRecord>& groups() const { return groups_; }
+  [[nodiscard]] const PersistentMap<TopicId, FactorRecord>& factors() const { return factors_; }
   [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
 
  private:
+  void SetFactor(const TopicId& topic, FactorChoice choice);
+
   PersistentMap<TopicId, TopicKind> topics_;  // derived from the configs, and so not in the digest
   PersistentMap<PartitionId, PinRecord> pins_;
   PersistentMap<PartitionId, RefusalsRecord> refusals_;
   PersistentMap<NodeId, NodeHistoryRecord> histories_;
   PersistentMap<PartitionId, RaftGroupRecord> groups_;
+  PersistentMap<TopicId, FactorRecord> factors_;  // of Kafka's topics too
   MetadataDigest digest_;
 };
 
 const PlacementSection& PlacementOf(const MetadataImage& image);
+FactorChoice FactorChoiceOf(const MetadataImage& image, const TopicId& topic);
 
 // A partition moves on without a pause after this many resignations, which also happen in a healthy cluster.
 inline constexpr int32_t kHarmlessRefusals = 2;

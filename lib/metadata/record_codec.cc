@@ -153,13 +153,31 @@ absl::StatusOr<Record> FromProto(const v1::BrokerRegistrationChangeRecord& from)
 void ToProto(const TopicRecord& record, v1::Record* out) {
   Put(record.id.value(), out->mutable_topic()->mutable_topic_id());
   out->mutable_topic()->set_name(record.name);
+  out->mutable_topic()->set_factor(static_cast<int32_t>(record.factor));
+}
+
+absl::Status CheckFactorChoice(int32_t choice, FactorChoice least) {
+  if (choice >= static_cast<int32_t>(least) && choice <= static_cast<int32_t>(FactorChoice::kOperator))
+    return absl::OkStatus();
+  return Malformed(absl::StrCat("the choice ", choice, " of a replication factor"));
 }
 
 absl::StatusOr<Record> FromProto(const v1::TopicRecord& from) {
   if (from.name().size() > limits::kTopicNameBytesMax) {
     return Malformed(absl::StrCat("a topic name of ", from.name().size(), " bytes"));
   }
-  return TopicRecord{TopicId(Take(from.topic_id())), from.name()};
+  if (absl::Status s = CheckFactorChoice(from.factor(), FactorChoice::kUnknown); !s.ok()) return s;
+  return TopicRecord{TopicId(Take(from.topic_id())), from.name(), static_cast<FactorChoice>(from.factor())};
+}
+
+void ToProto(const FactorRecord& record, v1::Record* out) {
+  Put(record.topic.value(), out->mutable_factor()->mutable_topic_id());
+  out->mutable_factor()->set_factor(static_cast<int32_t>(record.factor));
+}
+
+absl::StatusOr<Record> FromProto(const v1::FactorRecord& from) {
+  if (absl::Status s = CheckFactorChoice(from.factor(), FactorChoice::kCluster); !s.ok()) return s;
+  return FactorRecord{TopicId(Take(from.topic_id())), static_cast<FactorChoice>(from.factor())};
 }
 
 void ToProto(const RemoveTopicRecord& record, v1::Record* out) {
@@ -601,6 +619,8 @@ absl::StatusOr<Record> FromProto(const v1::Record& from) {
       return FromProto(from.node_history());
     case v1::Record::kRaftGroup:
       return FromProto(from.raft_group());
+    case v1::Record::kFactor:
+      return FromProto(from.factor());
     case v1::Record::VALUE_NOT_SET:
       break;
   }
@@ -632,7 +652,8 @@ absl::string_view RecordName(const Record& record) {
                                                  "PinRecord",
                                                  "RefusalsRecord",
                                                  "NodeHistoryRecord",
-                                                 "RaftGroupRecord"};
+                                                 "RaftGroupRecord",
+                                                 "FactorRecord"};
   static_assert(std::size(kNames) == std::variant_size_v<Record>);
   return kNames[record.index()];
 }

@@ -44,9 +44,17 @@ struct BrokerRegistrationChangeRecord {
   friend bool operator==(const BrokerRegistrationChangeRecord&, const BrokerRegistrationChangeRecord&) = default;
 };
 
+// Who has chosen a topic's number of replicas (controller/growth.h). The log carries the numbers.
+enum class FactorChoice : uint8_t {
+  kUnknown,   // the topic is older than kQuorateVersionSafeDefaults, or has had enough replicas from the start
+  kCluster,   // it grows with the cluster
+  kOperator,  // it stays as it is
+};
+
 struct TopicRecord {
   TopicId id;
   std::string name;
+  FactorChoice factor = FactorChoice::kUnknown;  // saves a FactorRecord; snapshots have that instead
   friend bool operator==(const TopicRecord&, const TopicRecord&) = default;
 };
 
@@ -205,7 +213,7 @@ struct TokenFloorRecord {
   friend bool operator==(const TokenFloorRecord&, const TokenFloorRecord&) = default;
 };
 
-// The next three are the placer's memory (placement_section.h). Each replaces the one with the same first field.
+// The next four are the placer's memory (placement_section.h). Each replaces the one with the same first field.
 
 // An operator has assigned an ownership or Raft partition to these nodes.
 struct PinRecord {
@@ -215,6 +223,13 @@ struct PinRecord {
 
   [[nodiscard]] bool removes() const { return nodes.empty(); }
   friend bool operator==(const PinRecord&, const PinRecord&) = default;
+};
+
+// Never has FactorChoice::kUnknown.
+struct FactorRecord {
+  TopicId topic;
+  FactorChoice factor = FactorChoice::kOperator;
+  friend bool operator==(const FactorRecord&, const FactorRecord&) = default;
 };
 
 struct Refuser {
@@ -287,7 +302,7 @@ using Record = std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, Broker
                             RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
                             ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord,
                             RecoveryRecord, WorkerIdsRecord, TermRecord, NewTermsRecord, TokenFloorRecord, PinRecord,
-                            RefusalsRecord, NodeHistoryRecord, RaftGroupRecord>;
+                            RefusalsRecord, NodeHistoryRecord, RaftGroupRecord, FactorRecord>;
 
 // "PartitionChangeRecord", for messages.
 absl::string_view RecordName(const Record& record);
