@@ -229,7 +229,7 @@ class QuorumNode {
   // Runs `read` on the apply thread with the position that the state machine reflects: the explicitly stale read. What
   // it sees was committed, and may be old: on a node that is cut off, arbitrarily old. When limits::kPendingReadsMax of
   // them wait already, `read` is refused: it runs at once, within the call, with an end of kNoOffset, and must not look
-  // at the state then.
+  // at the state then. A replica whose state a comparison has outvoted refuses it too, on the apply thread.
   virtual void ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) = 0;
 
   // ---- The quorum itself. As Propose, these must be sent to the leader (kNotLeader and a hint elsewhere); each ends

@@ -213,6 +213,18 @@ TEST_CASE("topics --alter prints a JSON document even if no topic is selected", 
   CHECK(alter("--replication-factor") == "{\"partitions\":[],\"version\":1}");
 }
 
+TEST_CASE("topics --delete takes an internal topic only by its name", "[cli]") {
+  FakeCluster cluster;
+  for (const char* name : {"orders", "__consumer_offsets", "__transaction_state", "__share_group_state"})
+    Create(&cluster, name);
+  CHECK(Topics(&cluster, {"--delete", "--topic", ".*"}).exit_code == 0);
+  CHECK_FALSE(cluster.topics.contains("orders"));
+  CHECK(cluster.topics.size() == 3);
+  CHECK(Topics(&cluster, {"--delete", "--topic", "__.*,__share_group_state"}).exit_code == 0);
+  CHECK_FALSE(cluster.topics.contains("__share_group_state"));
+  CHECK(cluster.topics.size() == 2);
+}
+
 TEST_CASE("topics --delete deletes what was named, and nothing that a dot happens to match", "[cli]") {
   FakeCluster cluster;
   for (const char* name : {"a.b", "axb", "c1", "c2"}) Create(&cluster, name);

@@ -487,6 +487,16 @@ TEST_CASE("A listener may have its own max.connections") {
   CHECK_FALSE(Parse(absl::StrCat(kCombined, "listener.name.plaintext.max.connections=many\n")).options.ok());
 }
 
+TEST_CASE("A misspelled key whose default deletes data prevents startup") {
+  for (const char* line : {"log.retention.hour=-1", "log.retension.ms=-1", "log.retention.minute=-1",
+                           "log.clean.policy=compact", "delete.topics.enable=false"}) {
+    INFO(line);
+    const Result result = Parse(absl::StrCat(kCombined, line, "\n"));
+    CHECK(absl::StrContains(result.options.status().message(), "is not known; did you mean"));
+  }
+  CHECK(Parse(absl::StrCat(kCombined, "num.partitons=3\n")).options.ok());
+}
+
 TEST_CASE("An access restriction that is misspelled or unsupported prevents startup") {
   const std::pair<const char*, const char*> refused[] = {
       {"create.topic.policy.class.name", "can't enforce it"},

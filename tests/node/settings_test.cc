@@ -185,6 +185,27 @@ TEST_CASE("a property applies while its field has the default", "[settings][appl
   CHECK(log->Count("event=property_ignored") == 2);
 }
 
+TEST_CASE("delete.topic.enable=false holds on a broker whose controller allows deletions", "[settings]") {
+  RecordsCluster cluster(/*voters=*/1, /*seed=*/1, /*brokers_only=*/1);
+  cluster.At(2).options.delete_topics = false;
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  CHECK(KafkaErrorOf(cluster.Delete(2, "orders").status()) == 73);  // TOPIC_DELETION_DISABLED
+  const auto deleted = cluster.Delete(1, "orders");
+  REQUIRE(deleted.ok());
+  CHECK(deleted->front().status.ok());
+}
+
+TEST_CASE("a node refuses to leave a listener open that its properties secure", "[settings]") {
+  NodeOptions options = SingleNodeOptions("/data");
+  const std::string listener = options.controller_listener_names.front();
+  options.properties["listener.security.protocol.map"] = listener + ":PLAINTEXT,UNUSED:SSL";
+  CHECK(ValidateNodeOptions(options).ok());
+  options.properties["listener.security.protocol.map"] = listener + ":SASL_SSL";
+  CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "would stay PLAINTEXT"));
+}
+
 TEST_CASE("a broker-wide retention of zero is refused, and so is tiered storage", "[settings]") {
   for (const char* key : {"log.retention.ms", "log.retention.minutes", "log.retention.hours"}) {
     RecordsCluster cluster;

@@ -134,6 +134,28 @@ class Quorum : public Settings, public QuorumCluster {
   }
 };
 
+TEST_CASE("M-160: an outvoted member refuses stale reads until it agrees again", "[quorum]") {
+  Quorum cluster(/*on_disk=*/GENERATE(false, true));
+  const auto serves = [&](int id) {
+    std::optional<LogPosition> shown;
+    cluster.At(id).node->ReadStale([&](LogPosition position) { shown = position; });
+    REQUIRE(cluster.Await([&] { return shown.has_value(); }));
+    return shown->end != kNoOffset;
+  };
+  cluster.Tamper(1, 1);
+  cluster.Trim(1);
+  cluster.Compare(2);
+  REQUIRE(cluster.Reports(1, "replica_unsound"));
+  CHECK_FALSE(serves(1));
+  CHECK(serves(2));
+
+  cluster.Tamper(1, -1);
+  cluster.Trim(1);
+  cluster.Compare(3);
+  REQUIRE(cluster.Await([&] { return !cluster.Reports(1, "replica_unsound"); }));
+  CHECK(serves(1));
+}
+
 TEST_CASE("M-160: an outvoted leader stands back until its state is replaced or agrees", "[quorum]") {
   Quorum cluster(/*on_disk=*/GENERATE(false, true));
   if (GENERATE(false, true)) {

@@ -41,7 +41,8 @@ struct ThreeReplicas {
   int Follower() { return Leader() % 3 + 1; }
   void Put(absl::string_view key, std::optional<absl::string_view> value) {
     wire::BatchBuilder builder({});
-    builder.Add({.timestamp = absl::ToUnixMillis(cluster.clock().WallNow()), .key = key, .value = value});
+    const absl::Time now = cluster.clock().WallNow() + std::min(cluster.node(Leader()).clock.ahead, absl::Duration());
+    builder.Add({.timestamp = absl::ToUnixMillis(now), .key = key, .value = value});
     const auto batch = std::make_shared<std::string>(builder.Build());
     wire::ProduceRequest request;
     request.acks = -1;
@@ -110,6 +111,23 @@ TEST_CASE("One clock that is days ahead deletes no records", "[deletion]") {
   for (const int id : {1, 2, 3}) three.cluster.node(id).clock.ahead = kEightDays;
   three.cluster.RunFor(absl::Seconds(4));
   for (const int id : {three.Leader(), three.Follower()}) CHECK(three.History(id, "key").empty());
+}
+
+TEST_CASE("A tombstone on a broker that is days behind outlasts the correction", "[deletion]") {
+  ThreeReplicas three(/*compacts=*/true);
+  for (const int id : {1, 2, 3})
+    three.Configure(id, [](partition::Settings& settings) { settings.delete_retention = absl::Hours(24); });
+  const int wrong = three.Leader();
+  three.cluster.node(wrong).clock.ahead = -kEightDays;
+  three.cluster.RunFor(absl::Seconds(3));
+  three.Put("key", "1");
+  three.Put("key", std::nullopt);
+  three.Churn(4);
+  REQUIRE(three.History(wrong, "key") == "-");
+
+  three.cluster.node(wrong).clock.ahead = absl::ZeroDuration();
+  three.Churn(4);
+  CHECK(three.History(wrong, "key") == "-");
 }
 
 TEST_CASE("Only the leader applies retention by age, and one slow clock doesn't stop it", "[deletion]") {

@@ -145,6 +145,25 @@ TEST_CASE("a leader whose disk hangs resigns instead of dropping the followers t
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{2, 3});
 }
 
+TEST_CASE("A new leader deletes all records only once it knows its high watermark", "[stalls]") {
+  LeaderOfThree leader;
+  Replica& replica = leader.replica;
+  leader.Append();
+  leader.Catch({1});
+  ++leader.info.leader_epoch;
+  ++leader.info.partition_epoch;
+  leader.Assign();
+  replica.OnEpochDurable(leader.now, leader.info.leader_epoch, &leader.effects);
+  Effects early;
+  replica.DeleteRecords(leader.now, kNoOffset, ++leader.token, Instant::Infinite(), &early);
+  REQUIRE(early.finished.size() == 1);
+  CHECK(early.finished.front().error == wire::kLeaderNotAvailable);
+
+  leader.Catch({2, 3});
+  replica.DeleteRecords(leader.now, kNoOffset, ++leader.token, Instant::Infinite(), &leader.effects);
+  CHECK(replica.start() == Offset(1));
+}
+
 TEST_CASE("DeleteRecords waits for a fenced replica only if that replica is in the ELR", "[stalls]") {
   LeaderOfThree leader(3);
   leader.Append();

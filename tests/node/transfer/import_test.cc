@@ -357,6 +357,28 @@ TEST_CASE("An import into an ordinary topic refuses or warns where it would do h
   CHECK_THAT(cluster.ImportInto("tail", /*force=*/true), !Says("refused") && Says("high watermark 2"));
 }
 
+TEST_CASE("An import refuses a copy whose newest records are only in the journal", "[import]") {
+  MovingCluster cluster(1);
+  for (const char* name : {"old", "restored"}) REQUIRE(cluster.TryCreate({name, 1, 1}).ok());
+  REQUIRE(cluster.Send(*cluster.MakeProducer(1), {.topic = "old", .value = "acknowledged"}).ok());
+  FileSystem& files = cluster.At(1).files;
+  const std::string data = cluster.At(1).options.log_dirs.front() + "/";
+  for (const std::string folder : {"", "old-0/"}) {
+    for (const std::string& name : files.List(data + folder).value_or(std::vector<std::string>())) {
+      const std::string path = folder + name;
+      if (!files.IsDirectory(data + path).value()) cluster.Put(1, path, cluster.At(1).files.Contents(data + path));
+    }
+  }
+  // The broker may not even have begun the partition's first segment.
+  const TopicId id = cluster.Image(1)->FindTopic("old")->id;
+  cluster.Put(1, "old-0/partition.metadata", absl::StrCat("version: 0\ntopic_id: ", id.ToString(), "\n"));
+  if (!files.Exists("/kafka/old-0/" + journal::OffsetFileName(Offset(0), ".log")).value())
+    cluster.PutLog(1, "old-0", "");
+
+  CHECK_THAT(cluster.ImportInto("restored"), Says("refused") && Says("wasn't stopped gracefully"));
+  CHECK_THAT(cluster.ImportInto("restored", /*force=*/true), !Says("refused") && Says("wasn't stopped gracefully"));
+}
+
 TEST_CASE("An import names old record formats, and skips them once they are deleted", "[import]") {
   MovingCluster cluster(1);
   REQUIRE(cluster.TryCreate(cluster.Waiting("orders")).ok());

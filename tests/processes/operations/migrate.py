@@ -238,6 +238,19 @@ def repeat_after_deletions(source, target, command):
     require(not has_offset(), "the target keeps an offset that the source has lost")
 
 
+def repeat_after_revocation(source, target, command):
+    """Runs the command while the source has an ACL that it then loses."""
+    acl = ["--allow-principal", "User:mallory", "--operation", "Read", "--topic", "orders"]
+    source.tool("acls", "--add", *acl)
+    wait_until("the ACL is copied", lambda: bool(target.run(target.program, *command))
+               and "mallory" in target.tool("acls", "--list"))
+    source.tool("acls", "--remove", "--force", *acl)
+    wait_until("the source has lost the ACL", lambda: "mallory" not in source.tool("acls", "--list"))
+    require_refusal(target, "User:mallory on orders", *command)
+    target.tool("acls", "--remove", "--force", *acl)
+    wait_until("the target has lost the ACL", lambda: "mallory" not in target.tool("acls", "--list"))
+
+
 def copy_metadata(source, target):
     command = ["migrate", "--from", source.servers, "--bootstrap-server", target.servers]
     member = Consumer({"bootstrap.servers": source.servers, "group.id": "forgotten", "enable.auto.commit": False,
@@ -257,6 +270,7 @@ def copy_metadata(source, target):
     target.run(target.program, *mapped, "--exclude-topic", "orders")
     require("orders" not in target.topics(1), "an excluded topic was created")
     repeat_after_deletions(source, target, mapped)
+    repeat_after_revocation(source, target, mapped)
     said = target.run(target.program, *mapped)
     print(said, end="")
     require("alice SCRAM-SHA-512" in said, "the SCRAM user isn't listed")
