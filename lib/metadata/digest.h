@@ -35,6 +35,7 @@ enum class EntryKind : uint64_t {
   kGroupConfig,
   kPlacement,
   kWorkerIds = 20,
+  kDeletedTopic = 21,
   kTerm = 16,
   kTokenFloor = 17
 };

@@ -48,6 +48,8 @@ inline bool CanHost(Hosting hosting, TopicKind kind) {
 inline constexpr absl::string_view kWorkerFeature = "quorate.worker";
 inline constexpr absl::string_view kDeclaringFeature = "quorate.declares.topics";
 inline constexpr absl::string_view kTopicFeaturePrefix = "topic:";
+// Every broker hosts a Kafka topic. Its declaration is registered only so that its deletion leaves a tombstone.
+inline constexpr absl::string_view kKafkaTopicFeaturePrefix = "kafka:";
 
 // The controller assigns the ids from here on to workers. A Node may have one too, so the id proves nothing.
 inline constexpr NodeId kWorkerIdMin{1'000'000'000};

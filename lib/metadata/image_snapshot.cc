@@ -21,6 +21,7 @@ bool IsState(const Record& record) {
   if (const auto* refusals = std::get_if<RefusalsRecord>(&record)) return !refusals->removes();
   if (const auto* history = std::get_if<NodeHistoryRecord>(&record)) return !history->removes();
   if (const auto* group = std::get_if<RaftGroupRecord>(&record)) return !group->removes();
+  if (const auto* deleted = std::get_if<DeletedTopicRecord>(&record)) return !deleted->removes();
   if (const auto* acl = std::get_if<AclRecord>(&record)) return !acl->removed;
   if (const auto* term = std::get_if<TermRecord>(&record)) return !term->removed;
   if (const auto* quota = std::get_if<ClientQuotaRecord>(&record)) return quota->value.has_value();

@@ -13,6 +13,7 @@
 
 #include "metadata/cluster_sections.h"
 #include "metadata/configs_section.h"
+#include "metadata/deleted_topics_section.h"
 #include "metadata/digest.h"
 #include "metadata/placement_section.h"
 #include "metadata/section.h"
@@ -38,9 +39,9 @@ struct SectionList {
 
 // In the order in which snapshots have them: a reader must know the features first, and a topic before its configs.
 // Sections apply a record in this order too, and the terms need a partition as it was before.
-using ImageSections =
-    SectionList<FeaturesSection, RecoverySection, BrokersSection, TermsSection, TopicsSection, ConfigsSection,
-                ProducerIdsSection, AclsSection, QuotasSection, ScramSection, WorkerIdsSection, PlacementSection>;
+using ImageSections = SectionList<FeaturesSection, RecoverySection, BrokersSection, TermsSection, TopicsSection,
+                                  ConfigsSection, ProducerIdsSection, AclsSection, QuotasSection, ScramSection,
+                                  WorkerIdsSection, PlacementSection, DeletedTopicsSection>;
 
 template <typename Variant>
 inline constexpr bool kEachRecordHasASection = false;

@@ -569,6 +569,27 @@ absl::StatusOr<Record> FromProto(const v1::RaftGroupRecord& from) {
   return record;
 }
 
+void ToProto(const DeletedTopicRecord& record, v1::Record* out) {
+  v1::DeletedTopicRecord* to = out->mutable_deleted_topic();
+  Put(record.id.value(), to->mutable_topic_id());
+  to->set_name(record.name);
+  to->set_deleted_at(record.deleted_at.value());
+  PutReplicas(record.unaware, to->mutable_unaware());
+  to->set_is_declared(record.is_declared);
+}
+
+absl::StatusOr<Record> FromProto(const v1::DeletedTopicRecord& from) {
+  if (from.name().empty() || from.name().size() > limits::kTopicNameBytesMax || from.deleted_at() < 0)
+    return Malformed("an impossible tombstone of a topic");
+  DeletedTopicRecord record{from.name(), TopicId(Take(from.topic_id())), Offset(from.deleted_at())};
+  record.is_declared = from.is_declared();
+  // All partitions together may have more nodes than TakeReplicas allows.
+  for (const int32_t node : from.unaware()) {
+    if (absl::Status s = TakeNode(node, &record.unaware.emplace_back()); !s.ok()) return s;
+  }
+  return record;
+}
+
 void ToProto(const NoOpRecord&, v1::Record* out) { out->mutable_no_op(); }
 
 absl::StatusOr<Record> FromProto(const v1::Record& from) {
@@ -621,6 +642,8 @@ absl::StatusOr<Record> FromProto(const v1::Record& from) {
       return FromProto(from.raft_group());
     case v1::Record::kFactor:
       return FromProto(from.factor());
+    case v1::Record::kDeletedTopic:
+      return FromProto(from.deleted_topic());
     case v1::Record::VALUE_NOT_SET:
       break;
   }
@@ -653,7 +676,8 @@ absl::string_view RecordName(const Record& record) {
                                                  "RefusalsRecord",
                                                  "NodeHistoryRecord",
                                                  "RaftGroupRecord",
-                                                 "FactorRecord"};
+                                                 "FactorRecord",
+                                                 "DeletedTopicRecord"};
   static_assert(std::size(kNames) == std::variant_size_v<Record>);
   return kNames[record.index()];
 }

@@ -293,6 +293,18 @@ struct RaftGroupRecord {
   friend bool operator==(const RaftGroupRecord&, const RaftGroupRecord&) = default;
 };
 
+// The tombstone of a topic that had an application's data. It replaces the one with the same name.
+struct DeletedTopicRecord {
+  std::string name;
+  TopicId id = {};
+  Offset deleted_at = {};    // the offset of the RemoveTopicRecord
+  ReplicaList unaware = {};  // the nodes with replicas that haven't reported that offset yet; ascending
+  bool is_declared = false;  // an instance declared the topic, and would create it again
+
+  [[nodiscard]] bool removes() const { return unaware.empty() && !is_declared; }
+  friend bool operator==(const DeletedTopicRecord&, const DeletedTopicRecord&) = default;
+};
+
 // Moves the log without changing anything (KIP-835).
 struct NoOpRecord {
   friend bool operator==(const NoOpRecord&, const NoOpRecord&) = default;
@@ -302,7 +314,7 @@ using Record = std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, Broker
                             RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
                             ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord,
                             RecoveryRecord, WorkerIdsRecord, TermRecord, NewTermsRecord, TokenFloorRecord, PinRecord,
-                            RefusalsRecord, NodeHistoryRecord, RaftGroupRecord, FactorRecord>;
+                            RefusalsRecord, NodeHistoryRecord, RaftGroupRecord, FactorRecord, DeletedTopicRecord>;
 
 // "PartitionChangeRecord", for messages.
 absl::string_view RecordName(const Record& record);

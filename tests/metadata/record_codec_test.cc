@@ -54,6 +54,7 @@ std::vector<Record> OneOfEach() {
       NodeHistoryRecord{NodeId(2), NodeHistoryRecord::State::kOnProbation, ~uint64_t{0}, 3, 4},
       RaftGroupRecord{{topic, 1}, {{NodeId(2), DirectoryId(Uuid(5, 6))}}, Epoch(3), Nodes({0, 2}), 7},
       FactorRecord{topic, FactorChoice::kCluster},
+      DeletedTopicRecord{"carts", topic, Offset(7), Nodes({0, 2}), true},
       PartitionRecord{{topic, 99999}, leaderless},
       PartitionChangeRecord{{topic, 1}, Nodes({2}), kNoNode, std::nullopt, std::nullopt},
       PartitionChangeRecord{
@@ -153,6 +154,7 @@ TEST_CASE("F-P12: golden bytes of frame version 1") {
        "0192011308011002190300000000000000200428053006"},
       {RaftGroupRecord{{topic, 1}, {{NodeId(2), DirectoryId(topic.value())}}, Epoch(3), Nodes({4}), 5},
        "01d20134" + id + "10011a010222" + id.substr(2) + "28033201043805"},
+      {DeletedTopicRecord{"t", topic, Offset(7), Nodes({2}), true}, "01e2011e" + id + "12017418072201022801"},
       {FactorRecord{topic, FactorChoice::kOperator}, "01da0116" + id + "1002"},
       {TopicRecord{topic, "t", FactorChoice::kCluster}, "012219" + id + "1201741801"},
       {UnregisterBrokerRecord{NodeId(3), BrokerEpoch(41)}, "01120408031029"},
