@@ -659,8 +659,10 @@ HistoryStatus CoreImpl::history() const {
   HistoryStatus status{.conflict = protocol_.history.DescribeConflict(),
                        .superseded = protocol_.history.on_disk().superseded};
   if (state_.is_bound()) status.id = state_.history();
-  if (const QuorumNotes& notes = state_.voters_in_force().notes(); notes.history == status.id)
+  if (const QuorumNotes& notes = state_.voters_in_force().notes(); notes.history == status.id) {
     status.parent = notes.parent;
+    status.is_restored = notes.state_precedes_log;
+  }
   const std::string node = absl::StrCat("node ", state_.config.self.id.value(), " ");
   if (state_.stored.blank || protocol_.history.on_disk().blank) {
     status.not_ready = node + "started empty, and hasn't caught up with a leader yet";

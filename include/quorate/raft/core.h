@@ -272,6 +272,7 @@ struct HistoryStatus {
   std::string not_ready = {};  // a missing leader isn't among its reasons
   bool superseded = false;     // see StoredStanding; true once that is on disk
   bool removed = false;        // `not_ready` only says that this replica was removed from the voters
+  bool is_restored = false;    // `id` or an ancestor began with a backup, or with existing state
 };
 
 // The quorum's level (quorate/quorum_level.h) as the log notes it; 0: it has never risen.
