@@ -17,14 +17,16 @@ namespace quorate {
 
 using HistoryId = StrongUuid<struct HistoryIdTag>;
 
-// When empty members found a quorum. In the first two modes they do so at once if every initial voter and bootstrap
-// server answers "empty", and never after one of them has reported a history.
+// When empty members found a quorum. Except with kNever, they do so at once if every initial voter and bootstrap server
+// answers "empty". They never do after one of them has reported a history, or while one names other initial voters.
 enum class Founding : uint8_t {
   kMajority,  // a majority founds after a short wait; if a silent member has records, there are two histories then
   kAll,       // they wait for every answer
   // The quorum exists, so an empty member only joins it. Set it after the first start: members that all start on a
   // wrong path then wait. A restore or `existing_state` still begins a quorum, as with kAll.
   kNever,
+  // They wait for every initial voter, and briefly for the other bootstrap servers. With `members`, it means kAll.
+  kDefault,
 };
 
 // What a replica remembers of its place in a history.

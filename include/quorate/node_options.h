@@ -135,7 +135,7 @@ struct NodeOptions {
   absl::Duration quorum_scrub_interval = absl::Minutes(10);
 
   // quorate.quorum.founding: when empty controllers may found the quorum (quorate/history.h).
-  Founding founding = Founding::kMajority;
+  Founding founding = Founding::kDefault;
 
   // ---- The application's data plane (NodeDependencies::data_plane) --------------------------------
   // False: the broker hosts only the application's topics. It opens no journal, and runs no coordinator.

@@ -115,10 +115,11 @@ constexpr KeyRow kQuorumKeys[] = {
         "A leader hands its leadership over if applying records stalls for this long; 0: never."),
     Boolean("quorate.quorum.timeouts.grow", kField<&QuorumTimeouts::grow_with_round_trip>,
             "Whether election, fetch and silence timeouts that have their default value grow with the round trip."),
-    Text("quorate.quorum.founding", kField<&NodeOptions::founding>, "majority, all, never",
-         "Who must answer before empty controllers found a quorum: a majority of the voters, or every listed node. "
-         "With never, they only join one.")
-        .Note("`all` includes the bootstrap servers. Set `never` after the first start. See [empty "
+    Text("quorate.quorum.founding", kField<&NodeOptions::founding>, "majority, all, never, default",
+         "Who must answer before empty controllers found a quorum: by default, every initial voter. With never, they "
+         "only join one.")
+        .Note("`all` adds the bootstrap servers, and `majority` risks a second cluster. Set `never` after the first "
+              "start. See [empty "
               "disks](guarantees.md#empty-disks)."),
     Int("quorate.quorum.scrub.interval.ms", kField<&NodeOptions::quorum_scrub_interval>, Bounds{0, INT32_MAX},
         "The pause between two checks of the metadata log and its snapshots for damage; 0: no checks."),

@@ -230,7 +230,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                        absl::StrCat("no restore is safe, because ", kCause));
     }
-    if (config.founding != Founding::kMajority)
+    if (config.founding == Founding::kAll || config.founding == Founding::kNever)
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("founding is set, but ", kCause));
     context_.Log(LogLevel::kWarning, "quorum",
                  absl::StrCat("event=history_unprotected cause=\"", kCause,

@@ -21,6 +21,11 @@ bool FoundingSurvey::OnlyJoins() const {
   return state_.config.founding == Founding::kNever && !state_.is_restoring() && !state_.config.state_precedes_log;
 }
 
+// A bootstrap server may be a second name of a voter, or a node that is yet to be added.
+bool FoundingSurvey::AwaitsOnlyVoters() const {
+  return state_.config.founding == Founding::kDefault || state_.config.founding == Founding::kMajority;
+}
+
 void FoundingSurvey::Step() {
   const bool runs = Runs();
   if (!runs) {
@@ -126,8 +131,9 @@ bool FoundingSurvey::Decide() {
   }
   if (all_empty) return true;
   if (state_.is_restoring()) return false;
-  const bool needs_all = state_.config.founding != Founding::kMajority;
-  if (needs_all ? !all_answered : voters < MajorityOf(state_.voters_in_force().size())) return false;
+  if (!AwaitsOnlyVoters() && !all_answered) return false;
+  const size_t listed = state_.voters_in_force().size();
+  if (voters < (state_.config.founding == Founding::kMajority ? MajorityOf(listed) : listed)) return false;
   absl::Duration wait = state_.timing.FoundingWait();
   // M-200: the wait lets a silent voter say that it has a history. Named disks can't found twice, so they needn't sit
   // out a host's long timeouts.
@@ -176,8 +182,8 @@ std::string FoundingSurvey::Describe() const {
   }
   if (OnlyJoins()) {
     return "it is empty, and its setting 'founding' says never to found a quorum: check the path of its directory, or "
-           "start the nodes that have the records. Only a quorum that has never had any needs one start with "
-           "the setting 'all'";
+           "start the nodes that have the records. Only a quorum that has never had any needs one start "
+           "without that setting";
   }
   if (silent.empty()) return "";
   if (state_.is_restoring()) {

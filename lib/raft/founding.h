@@ -50,6 +50,7 @@ class FoundingSurvey {
 
   bool Runs() const;
   bool OnlyJoins() const;
+  bool AwaitsOnlyVoters() const;
   void AskAll();
   bool Decide();
   Answer Judge(NodeId peer, const Standing& standing) const;

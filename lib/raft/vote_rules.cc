@@ -90,8 +90,11 @@ RoundResult CountGrants(const CoreState& state, const VoteTally& tally) {
 
   // M-43: a majority grants, without the blank voters. Or all grant, and the blank ones are no majority. Each committed
   // record is then on an intact voter, and this log is no worse than that voter's.
+  // M-42: without a standing there is no survey. Only the grants to an empty candidate show that all voters are empty.
+  const bool needs_all =
+      !state.config.keeps_history && state.log_is_empty() && state.config.founding != Founding::kMajority;
   const bool is_elected =
-      intact >= majority || (all_grant && forgetful < BlankVotersThatBlock(state.voters_in_force()));
+      (intact >= majority && !needs_all) || (all_grant && forgetful < BlankVotersThatBlock(state.voters_in_force()));
   // a replica whose log has lost its end needs every voter to show that it hasn't had those records.
   // What is left of its log may name it as the sole voter, and then nobody has shown anything.
   const bool all_deny = all_grant && forgetful == 0 && !state.voters_in_force().IsSoleVoter(state.config.self);
