@@ -86,11 +86,12 @@ enum class OpenMode {
   kOpenOrCreate,
 };
 
-// For a symbolic link, `device` and `hard_links` are those of its target.
+// For a symbolic link, `device`, `hard_links` and `modified_ms` are those of its target.
 struct PathInfo {
   uint64_t device = 0;  // the same for all directories of one file system
   uint64_t hard_links = 1;
   bool is_symbolic_link = false;
+  int64_t modified_ms = -1;  // the Unix time of the last write, which may be rounded up; -1: unknown
 };
 
 // Thread-safe. Paths are absolute or relative to the process's working directory.

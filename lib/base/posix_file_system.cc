@@ -461,7 +461,8 @@ absl::StatusOr<PathInfo> PosixFileSystemAdapter::Describe(const std::string& pat
   if (RetryOnEintr([&] { return ::lstat(path.c_str(), &info); }) != 0) return ErrnoError("lstat", path, errno);
   const bool is_link = S_ISLNK(info.st_mode);
   if (is_link && RetryOnEintr([&] { return ::stat(path.c_str(), &info); }) != 0) return ErrnoError("stat", path, errno);
-  return PathInfo{static_cast<uint64_t>(info.st_dev), static_cast<uint64_t>(info.st_nlink), is_link};
+  return PathInfo{static_cast<uint64_t>(info.st_dev), static_cast<uint64_t>(info.st_nlink), is_link,
+                  (static_cast<int64_t>(info.st_mtime) + 1) * 1000};
 }
 
 absl::StatusOr<std::vector<std::string>> PosixFileSystemAdapter::List(const std::string& directory) {

@@ -2,7 +2,7 @@
 quorate_room(journal
   SOURCES disk_journal.cc free_space.cc file_names.cc placement_file.cc routing_journal.cc stored_routes.cc
           decompression_turn.cc
-          catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc
+          catalog/append_times.cc catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc
           catalog/extent.cc catalog/partition_log.cc compaction/compaction_pass.cc compaction/compactor.cc
           import/kafka_files.cc import/log_copy.cc
           move/call_gate.cc move/log_draft.cc move/move_marks.cc move/mover.cc move/source_log.cc

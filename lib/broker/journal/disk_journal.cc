@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "base/paths.h"
 #include "base/problem_kinds.h"
+#include "broker/journal/catalog/append_times.h"
 #include "broker/journal/errors.h"
 #include "broker/journal/file_names.h"
 #include "broker/journal/import/log_copy.h"
@@ -72,6 +73,7 @@ absl::StatusOr<std::unique_ptr<DiskJournal>> DiskJournal::Open(JournalOptions op
   auto segments = std::make_unique<JournalSegments>(options.files, options.path);
   absl::StatusOr<RecoveredJournal> state = RecoverJournal(&options, segments.get());
   if (!state.ok()) return state.status();
+  CompleteAppendTimes(options.files, options.path, AppendTime::Now(options.clock), &state->catalog);
   if (options.on_unlisted != nullptr) {
     const auto unlisted = PartitionDirectories(options.files, options.path).FindUnlisted(state->catalog);
     if (!unlisted.ok()) return unlisted.status();
@@ -573,11 +575,11 @@ void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   // Move the imported segments on the settler's thread. That thread deletes any partition file that the catalog doesn't
   // list, so a move on another thread could race with the deletion.
   settle_executor_->Post([this, key, log, done = std::move(done)]() mutable {
-    const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
+    const AppendTime now = AppendTime::Now(options_.clock);
     // An earlier log of this name may still await the removal of its directory, which must not hit the imported one.
     const absl::Status cleared = settler_->RemoveEarlierDirectories(key);
     absl::StatusOr<Change> change =
-        cleared.ok() ? PlaceCopy(options_.files, options_.path, &catalog_, key, log, now_ms) : cleared;
+        cleared.ok() ? PlaceCopy(options_.files, options_.path, &catalog_, key, log, now) : cleared;
     ChangeCall call{key, std::nullopt, std::move(done), change.status(), /*imports=*/true};
     if (change.ok()) call.change = *std::move(change);
     queue_.Push(std::move(call));

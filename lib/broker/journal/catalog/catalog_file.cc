@@ -9,6 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "base/crc32c.h"
 #include "base/little_endian.h"
+#include "broker/journal/catalog/append_times.h"
 #include "broker/journal/catalog/catalog.h"
 #include "broker/journal/catalog/damaged_ranges.h"
 #include "broker/journal/errors.h"
@@ -208,13 +209,15 @@ void AddNeeds(const PartitionLog& log, WrittenCatalog* written) {
   }
 }
 
-// Encodes the partitions after the key `*last` into `out`, at most kEntriesPerSlice of them. Returns false when none
-// are left.
-bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, WrittenCatalog* written, std::string* out) {
+// Encodes the partitions after the key `*last` into `out` and `times`, at most kEntriesPerSlice of them. Returns false
+// when none are left.
+bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, WrittenCatalog* written, std::string* out,
+               std::string* times) {
   auto next = last->has_value() ? catalog.partitions.upper_bound(**last) : catalog.partitions.begin();
   for (int i = 0; i < kEntriesPerSlice && next != catalog.partitions.end(); ++i, ++next) {
     AddNeeds(next->second, written);
     AppendPartition(next->first, next->second, catalog.applied, out);
+    EncodeAppendTimes(next->second, times);
     *last = next->first;
     if (out->size() >= kBlockTargetBytes) return true;
   }
@@ -228,12 +231,39 @@ absl::Status WriteEntries(SharedCatalog* catalog, BlockWriter* writer, CatalogHe
     for (const Removal& removal : now.removals) AppendRemoval(removal, writer->entries());
   });
   std::optional<PartitionKey> last;
+  std::string times;
   for (bool more = true; more;) {
-    more = catalog->With([&](const Catalog& now) { return TakeSlice(now, &last, written, writer->entries()); });
+    more = catalog->With([&](const Catalog& now) { return TakeSlice(now, &last, written, writer->entries(), &times); });
     if (more && writer->entries()->size() < kBlockTargetBytes) continue;
     if (absl::Status status = writer->Flush(); !status.ok()) return status;
   }
+  header->bytes = written->bytes = writer->end();
+  *writer->entries() = std::move(times);  // the trailer
+  return writer->Flush();
+}
+
+// Reads the block at `at`, which must not extend beyond `end`.
+absl::Status ReadBlock(File* file, const std::string& path, uint64_t at, uint64_t end, std::string* bytes) {
+  if (absl::Status status = file->ReadAt(at, kBlockHeadBytes, bytes); !status.ok()) return status;
+  if (bytes->size() != kBlockHeadBytes) return CorruptionError(path, at, "it ends before its last entry");
+  const auto length = ReadLittleEndian<uint32_t>(bytes->data());
+  const auto sum = ReadLittleEndian<uint32_t>(bytes->data() + sizeof(uint32_t));
+  if (length > kBlockBytesMax || at + kBlockHeadBytes + length > end) {
+    return CorruptionError(path, at, "a block is longer than the file");
+  }
+  if (absl::Status status = file->ReadAt(at + kBlockHeadBytes, length, bytes); !status.ok()) return status;
+  if (bytes->size() != length || Crc32c(*bytes) != sum) return CorruptionError(path, at, "a block's checksum is wrong");
   return absl::OkStatus();
+}
+
+// A missing or damaged trailer is no error, because CompleteAppendTimes can do without it.
+absl::Status ReadTrailer(File* file, const std::string& path, uint64_t at, Catalog* catalog) {
+  const absl::StatusOr<uint64_t> size = file->Size();
+  if (!size.ok()) return size.status();
+  std::string times;
+  const absl::Status status = *size > at ? ReadBlock(file, path, at, *size, &times) : absl::OkStatus();
+  if (status.ok()) DecodeAppendTimes(times, catalog);
+  return ReasonOf(status) == Reason::kCorruption ? absl::OkStatus() : status;
 }
 
 absl::StatusOr<CatalogHeader> ReadHeader(File* file, const std::string& path, DirectoryId id) {
@@ -280,7 +310,6 @@ absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string
   header.needs_from =
       written.pinned.empty() ? written.needs_from : std::min(written.needs_from, written.pinned.front());
   header.complete_to = durable_end();
-  header.bytes = written.bytes = writer.end();
   const std::string head = EncodeHeader(header, id);
   if (absl::Status status = (*file)->WriteAt(0, {head}); !status.ok()) return status;
   if (absl::Status status = (*file)->Sync(); !status.ok()) return status;
@@ -304,18 +333,11 @@ absl::StatusOr<CatalogHeader> ReadCatalog(FileSystem* files, const std::string& 
   if (!header.ok()) return header.status();
   std::string bytes;
   for (uint64_t at = CatalogHeader::kBytes; at < header->bytes;) {
-    if (absl::Status status = (*file)->ReadAt(at, kBlockHeadBytes, &bytes); !status.ok()) return status;
-    if (bytes.size() != kBlockHeadBytes) return CorruptionError(path, at, "it ends before its last entry");
-    const auto length = ReadLittleEndian<uint32_t>(bytes.data());
-    const auto sum = ReadLittleEndian<uint32_t>(bytes.data() + sizeof(uint32_t));
-    if (length > kBlockBytesMax || at + kBlockHeadBytes + length > header->bytes) {
-      return CorruptionError(path, at, "a block is longer than the file");
-    }
-    if (absl::Status status = (*file)->ReadAt(at + kBlockHeadBytes, length, &bytes); !status.ok()) return status;
-    if (bytes.size() != length || Crc32c(bytes) != sum) return CorruptionError(path, at, "a block's checksum is wrong");
+    if (absl::Status status = ReadBlock(file->get(), path, at, header->bytes, &bytes); !status.ok()) return status;
     if (!ReadEntries(bytes, catalog)) return CorruptionError(path, at, "a block's entries are malformed");
-    at += kBlockHeadBytes + length;
+    at += kBlockHeadBytes + bytes.size();
   }
+  if (absl::Status status = ReadTrailer(file->get(), path, header->bytes, catalog); !status.ok()) return status;
   if (header->broker_epoch >= 0) catalog->broker_epoch = header->broker_epoch;
   catalog->applied = header->replay_from;
   return *header;

@@ -37,7 +37,7 @@ struct CatalogHeader {
   uint64_t needs_from = 0;    // the journal below this position isn't needed
   uint64_t complete_to = 0;   // the journal's durable end when this catalog was finished
   int64_t broker_epoch = -1;  // -1 if there is none
-  uint64_t bytes = 0;         // size of the file
+  uint64_t bytes = 0;         // size of the file, without its trailer
 };
 
 struct WrittenCatalog {

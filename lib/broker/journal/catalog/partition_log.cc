@@ -181,9 +181,11 @@ void PartitionLog::Replace(const Change& change) {
       std::find_if(first, segments.end(), [&](const LogSegment& segment) { return segment.base >= change.offset; });
   if (first == last) return;
   changed_from = std::min(changed_from, change.segment.base);
+  LogSegment made = change.segment;
+  made.appended = first->appended;
+  for (auto old = first; old != last; ++old) made.appended = Later(made.appended, old->appended);
   const auto behind = segments.erase(first, last);
-  if (change.segment.bytes > 0) {
-    LogSegment made = change.segment;
+  if (made.bytes > 0) {
     made.complete_at = behind == segments.end() ? UINT64_MAX : 0;
     segments.insert(behind, made);
   }
@@ -323,14 +325,13 @@ Epoch PartitionLog::LastBatchEpoch() const {
 const ProducerSnapshot* PartitionLog::NewestSnapshot() const { return snapshots.empty() ? nullptr : &snapshots.back(); }
 
 Offset StartAfterRetention(const PartitionLog& log, const RetentionLimits& limits, Offset high_watermark,
-                           int64_t now_ms) {
+                           int64_t now_ms, Instant now) {
   now_ms = std::min(now_ms, limits.now_ms_max);
   uint64_t left = log.TotalBytes();
   Offset start = log.start;
   for (size_t i = 0; i < log.segments.size(); ++i) {
     const LogSegment& segment = log.segments[i];
-    const bool too_old = limits.age != absl::InfiniteDuration() && segment.max_timestamp >= 0 &&
-                         now_ms - segment.max_timestamp > absl::ToInt64Milliseconds(limits.age);
+    const bool too_old = segment.max_timestamp >= 0 && segment.Age(now_ms, now) > limits.age;
     const bool too_many = limits.bytes != UINT64_MAX && left - segment.bytes >= limits.bytes;
     if ((!too_old && !too_many) || log.SegmentEnd(i) > high_watermark) break;
     QUORATE_INVARIANT(left >= segment.bytes, "file=", segment.bytes, " of=", left);

@@ -140,7 +140,7 @@ struct PartitionLog {
 // Applies retention (K-L33, K-L34), and returns the new log start offset. Whole segments are dropped, oldest first,
 // until the oldest remaining segment is within `limits`. Only segments below the high watermark are dropped.
 Offset StartAfterRetention(const PartitionLog& log, const RetentionLimits& limits, Offset high_watermark,
-                           int64_t now_ms);
+                           int64_t now_ms, Instant now);
 
 }  // namespace quorate::journal
 

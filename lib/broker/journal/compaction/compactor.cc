@@ -74,6 +74,7 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
                                                        bool is_disk_full) const {
   const CompactionLimits& limits = request.limits;
   const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
+  const Instant now = options_.clock->Now();
   const uint64_t catalogs = hooks_.catalogs_written();
   return catalog_->With([&](const Catalog& catalog) -> std::optional<Candidate> {
     const PartitionLog* log = catalog.Find(key);
@@ -94,9 +95,8 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
         found.job.is_partial = true;
         continue;
       }
-      const bool too_young =
-          limits.min_lag > absl::ZeroDuration() &&
-          std::min(now_ms, limits.now_ms_max) - segment.max_timestamp < absl::ToInt64Milliseconds(limits.min_lag);
+      const bool too_young = limits.min_lag > absl::ZeroDuration() &&
+                             segment.Age(std::min(now_ms, limits.now_ms_max), now) < limits.min_lag;
       if (too_young) break;
       found.job.log.push_back(segment);
       found.job.end = log->SegmentEnd(i);

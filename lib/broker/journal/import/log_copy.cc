@@ -410,9 +410,9 @@ absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory) {
 }
 
 absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, SharedCatalog* catalog,
-                                 const PartitionKey& key, const CopiedLog& log, int64_t now_ms) {
-  const std::optional<std::string> topic = catalog->With([&](Catalog& now) -> std::optional<std::string> {
-    PartitionLog* partition = now.Find(key);
+                                 const PartitionKey& key, const CopiedLog& log, AppendTime now) {
+  const std::optional<std::string> topic = catalog->With([&](Catalog& all) -> std::optional<std::string> {
+    PartitionLog* partition = all.Find(key);
     if (partition == nullptr || !partition->IsUnused()) return std::nullopt;
     partition->pass = kImportPass;
     return partition->topic;
@@ -424,9 +424,10 @@ absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, Sha
   change.type = Change::Type::kImport;
   change.epoch = kImportEpoch;
   change.segments = log.segments;
-  // A segment without timestamps ages by its last write (K-L34), which is the import.
+  // The import is a segment's last write (K-L34), unless a move has brought the time of the last append along.
   for (LogSegment& segment : change.segments) {
-    if (segment.max_timestamp_offset == kNoOffset) segment.max_timestamp = now_ms;
+    if (segment.max_timestamp_offset == kNoOffset) segment.max_timestamp = now.wall_ms;
+    if (!segment.appended.is_known()) segment.appended = now;
   }
   change.start = log.start;
   change.offset = log.end;

@@ -98,7 +98,7 @@ inline constexpr Epoch kImportEpoch{0};
 //
 // The function blocks. It runs on the thread `quorate-settle`, which also does the cleanup.
 absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, SharedCatalog* catalog,
-                                 const PartitionKey& key, const CopiedLog& log, int64_t now_ms);
+                                 const PartitionKey& key, const CopiedLog& log, AppendTime now);
 
 }  // namespace quorate::journal
 

@@ -27,7 +27,7 @@ absl::Status LogDraft::StartOver(Offset start) {
   return files_->CreateDirectories(options.directory);
 }
 
-absl::Status LogDraft::Append(const LogExcerpt& excerpt, SegmentLimits limits, int64_t now_ms) {
+absl::Status LogDraft::Append(const LogExcerpt& excerpt, SegmentLimits limits, AppendTime now) {
   if (excerpt.starts_over) return StartOver(excerpt.start);
   if (excerpt.batches.empty()) {
     next_ = excerpt.end;  // the log may end with a gap
@@ -41,14 +41,15 @@ absl::Status LogDraft::Append(const LogExcerpt& excerpt, SegmentLimits limits, i
   // Only the log's first batch may begin below the offset at which it was read.
   if (bytes_ > 0 && summary->first < next_) return LogChangedError();
 
-  // The source's segments keep their bounds, so that retention and compaction go on as before.
+  // The source's segments keep their bounds and ages, so that retention and compaction go on as before.
   const bool has_segment = excerpt.segment_base != kNoOffset;
   if (has_segment) {
     limits.segment_bytes = INT32_MAX;
     limits.segment_age = absl::InfiniteDuration();
     limits.index_interval_bytes = std::max(limits.index_interval_bytes, kIndexIntervalMin);
   }
-  writer_->SetLimits(limits, now_ms);
+  writer_->SetLimits(limits, now.wall_ms);
+  writer_->SetAppendTime(has_segment ? excerpt.appended : now);
   absl::Status status;
   if (has_segment && (bytes_ == 0 || excerpt.segment_base >= next_))
     status = writer_->BeginSegment(std::min(std::max(excerpt.segment_base, next_), summary->first));

@@ -29,7 +29,7 @@ class LogDraft {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
 
   // `limits` apply to batches that have no segment in the source yet. kOverloaded leaves the draft unchanged.
-  absl::Status Append(const LogExcerpt& excerpt, SegmentLimits limits, int64_t now_ms);
+  absl::Status Append(const LogExcerpt& excerpt, SegmentLimits limits, AppendTime now);
   absl::Status Sync();
   // Makes the segments durable, and describes them for Journal::Import.
   absl::StatusOr<CopiedLog> Finish(const FinalState& state);

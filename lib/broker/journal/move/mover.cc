@@ -220,13 +220,13 @@ void Mover::Write() {
   move.topic = move.excerpt.topic;  // a log that was just being created had no name yet
   if (move.draft.next() == kNoOffset)
     Log(LogLevel::kInfo, "replica_move_started", absl::StrCat("bytes=", move.excerpt.log_bytes));
-  const auto write = [&move, now_ms = absl::ToUnixMillis(clock_->WallNow())] {
+  const auto write = [&move, now = AppendTime::Now(clock_)] {
     const uint64_t missing = move.excerpt.log_bytes - std::min(move.excerpt.log_bytes, move.draft.bytes());
     absl::Status space;
     if (!move.excerpt.batches.empty()) space = move.target->TakeSpace(SizeOf(move.excerpt.batches), missing);
     if (ReasonOf(space) == Reason::kDiskFull && move.setbacks < kSetbacksForSpace)
       space = MakeError(Reason::kOverloaded, Outcome::kNotApplied, space.message());
-    return space.ok() ? move.draft.Append(move.excerpt, move.source->SegmentLimitsOf(move.key), now_ms) : space;
+    return space.ok() ? move.draft.Append(move.excerpt, move.source->SegmentLimitsOf(move.key), now) : space;
   };
   RunBlocking(write, Then(&Mover::OnWritten));
 }

@@ -58,8 +58,10 @@ absl::StatusOr<LogExcerpt> ReadLogExcerpt(SharedCatalog& catalog, LogReader& rea
   const Offset first(wire::ReadBatchHeader(excerpt.batches.front().memory.data()).base_offset);
   catalog.With([&](const Catalog& now) {
     const PartitionLog* log = now.Find(key);
-    if (log != nullptr && !log->segments.empty() && first < log->SegmentEnd(log->segments.size() - 1))
-      excerpt.segment_base = log->BoundsAt(first).segment.base;
+    if (log == nullptr || log->segments.empty() || first >= log->SegmentEnd(log->segments.size() - 1)) return;
+    const LogSegment segment = log->BoundsAt(first).segment;
+    excerpt.segment_base = segment.base;
+    excerpt.appended = segment.appended;
   });
   return excerpt;
 }

@@ -29,6 +29,7 @@ struct LogExcerpt {
   bool starts_over = false;
   std::vector<BufferSlice> batches;
   Offset segment_base = kNoOffset;  // of the segment with the batches; kNoOffset if they are still in the journal
+  AppendTime appended;              // of that segment
 };
 
 // What a copy needs besides the batches.

@@ -229,7 +229,9 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
     if (absl::Status status = flush(); !status.ok()) return status;
   }
   LogWriter& writer = *stream->writer;
-  writer.SetLimits(settler_->LimitsOf(stream->key), absl::ToUnixMillis(options_.clock->WallNow()));
+  const AppendTime appended = AppendTime::Now(options_.clock);
+  writer.SetLimits(settler_->LimitsOf(stream->key), appended.wall_ms);
+  writer.SetAppendTime(appended);
   if (absl::Status status = ChooseIo(stream); !status.ok()) return FallBack(stream, std::move(status));
   if (absl::Status status = WriteBatches(stream); !status.ok()) return FallBack(stream, std::move(status));
   const bool has_extents = stream->appends.front()->extent.has_value();

@@ -7,6 +7,13 @@
 
 namespace quorate::journal {
 
+absl::Duration LogSegment::Age(int64_t now_ms, Instant now) const {
+  const absl::Duration wall = absl::Milliseconds(now_ms);
+  const absl::Duration idle =
+      std::max(wall - absl::Milliseconds(appended.wall_ms), now - std::min(appended.monotonic, now));
+  return std::min(wall - absl::Milliseconds(max_timestamp), idle);
+}
+
 void AppendLogSegment(const LogSegment& segment, std::string* out) {
   AppendLittleEndian(segment.base.value(), out);
   AppendLittleEndian(segment.bytes, out);

@@ -7,6 +7,7 @@
 #ifndef QUORATE_BROKER_JOURNAL_SEGMENTS_LOG_SEGMENT_H_
 #define QUORATE_BROKER_JOURNAL_SEGMENTS_LOG_SEGMENT_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -14,6 +15,7 @@
 
 #include "absl/strings/string_view.h"
 #include "base/little_endian.h"
+#include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/types.h"
 
@@ -23,6 +25,19 @@ namespace quorate::journal {
 // knows the segment's size from the catalog, but an import has only the file. The leading zeros take the place of a
 // batch's offset and length, so other tools stop here as they do at preallocated space.
 inline constexpr absl::string_view kSegmentEndMark{"\0\0\0\0\0\0\0\0\0\0\0\0quorate: end of log\n", 32};
+
+// Upper bounds on the time of a segment's last append. The defaults mean "unknown", so such a segment never ages.
+struct AppendTime {
+  int64_t wall_ms = INT64_MAX;
+  // In memory only. It lets a segment age although the wall clock was far ahead at the append.
+  Instant monotonic = Instant::Infinite();
+
+  static AppendTime Now(Clock* clock) { return {absl::ToUnixMillis(clock->WallNow()), clock->Now()}; }
+  [[nodiscard]] bool is_known() const { return wall_ms != INT64_MAX; }
+  friend AppendTime Later(const AppendTime& a, const AppendTime& b) {
+    return {std::max(a.wall_ms, b.wall_ms), std::max(a.monotonic, b.monotonic)};
+  }
+};
 
 // Describes the first `bytes` bytes of the file BASE.log. Anything after them in the file is ignored.
 struct LogSegment {
@@ -43,6 +58,13 @@ struct LogSegment {
   // disk keeps only the two newest catalog files. Once `complete_at + 2` catalog files have been written, both files on
   // the disk were written after the segment was closed.
   uint64_t complete_at = UINT64_MAX;
+
+  // ---- Stored by catalog files, but not by the journal's frames (catalog/append_times.h) ----
+  AppendTime appended = {};  // a copy of the batches within this broker, as in a compaction, isn't an append
+
+  // The time since the later of the newest timestamp and the last append. By timestamps alone, a backfill would expire
+  // as soon as it was acknowledged.
+  [[nodiscard]] absl::Duration Age(int64_t now_ms, Instant now) const;
 };
 
 void AppendLogSegment(const LogSegment& segment, std::string* out);

@@ -83,10 +83,11 @@ bool LogWriter::MustRoll(const wire::Batch& batch) const {
   if (roll_) return true;
   const LogSegment& segment = log_.back();
   if (segment.bytes == 0) return false;
-  // Without timestamps, the age counts from this process's first write to the segment, much as in Kafka.
+  // The age also counts from this process's first write to the segment. If timestamps are missing or don't advance,
+  // appends would otherwise keep the segment open and young, and so out of reach of retention and compaction.
   const bool has_times = segment.first_timestamp >= 0 && batch.header.max_timestamp >= 0;
   const int64_t open_for = segment.opened_ms < 0 ? 0 : options_.now_ms - segment.opened_ms;
-  const int64_t age = has_times ? batch.header.max_timestamp - segment.first_timestamp : open_for;
+  const int64_t age = std::max(has_times ? batch.header.max_timestamp - segment.first_timestamp : 0, open_for);
   const bool too_old = options_.limits.segment_age != absl::InfiniteDuration() &&
                        age > absl::ToInt64Milliseconds(options_.limits.segment_age);
   const uint64_t entries = segment.bytes / std::max<uint64_t>(options_.limits.index_interval_bytes, 1) + 1;
@@ -110,6 +111,7 @@ absl::Status LogWriter::Add(const wire::Batch& batch) {
   if (segment.unindexed > options_.limits.index_interval_bytes) AddIndexEntry(header);
   if (segment.bytes == 0) segment.first_timestamp = header.max_timestamp;
   if (segment.bytes == 0 || segment.opened_ms < 0) segment.opened_ms = options_.now_ms;
+  segment.appended = Later(segment.appended, options_.appended);
   const bool has_times = segment.max_timestamp_offset != kNoOffset;
   if (header.max_timestamp < 0) {
     if (!has_times) segment.max_timestamp = options_.now_ms;  // Kafka uses the file's mtime in this case
@@ -172,6 +174,7 @@ absl::Status LogWriter::BeginSegment(Offset base) {
   }
   log_.push_back(LogSegment{base});
   log_.back().unindexed = 0;
+  log_.back().appended = options_.appended;
   // Remove any old files with the new segment's names. A crash or a truncation may have left them behind. A reader can
   // keep using an old file that is already open.
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {

@@ -32,6 +32,7 @@ class LogWriter {
     std::string directory;  // the partition's directory; must exist
     SegmentLimits limits;
     int64_t now_ms = 0;            // for batches without timestamps
+    AppendTime appended = {};      // when the batches arrived; unset if PartitionLog or an import dates the result
     bool roll = false;             // the first batch rolls a new segment
     uint64_t pass = 0;             // nonzero for a compaction, repair or import; goes into temporary file names
     bool starts_write_out = true;  // whether this writer, rather than its caller, calls File::StartWriteOut
@@ -77,6 +78,7 @@ class LogWriter {
   // Closes all files except the active segment's log file. Later syncs don't cover the closed files.
   void CloseOtherFiles();
   void SetLimits(const SegmentLimits& limits, int64_t now_ms);
+  void SetAppendTime(AppendTime appended) { options_.appended = appended; }  // of the next batches
 
   // Appends to the active segment with direct I/O, until StopDirectIo or the next roll. The segment must be open and
   // synced. `queue` must outlive this writer. To make these appends durable, call the queue's Flush instead of syncing

@@ -269,6 +269,9 @@ absl::Status WriteLoop::Stage(Call* call) {
         change->change->type == Change::Type::kReplace || change->change->type == Change::Type::kImport;
     if (replaces) return StageReplacement(change);
     if (change->change->type == Change::Type::kDamage) return StageDamage(change);
+    if (change->change->type == Change::Type::kAdvanceLogStart) {
+      LogDeletion(change->key, change->change->offset, "log_start");
+    }
     if (change->change->type == Change::Type::kRemove) {
       // The removal needs the topic's name from the catalog. The name may be missing until the partition's earlier
       // calls have taken effect, so flush those calls first. Don't flush just for a producer snapshot, though. Each
@@ -361,22 +364,38 @@ absl::Status WriteLoop::StageDamage(ChangeCall* call) {
 
 absl::Status WriteLoop::StageRetention(RetainCall* call) {
   const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
+  const Instant now = options_.clock->Now();
   Change change;
   change.type = Change::Type::kAdvanceLogStart;
   change.offset = kNoOffset;
+  bool is_by_size = false;
   const bool rises = catalog_.With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(call->key);
     if (log == nullptr) return false;
-    change.offset = StartAfterRetention(*log, call->limits, call->high_watermark, now_ms);
+    change.offset = StartAfterRetention(*log, call->limits, call->high_watermark, now_ms, now);
+    const RetentionLimits by_size{.bytes = call->limits.bytes};
+    is_by_size = StartAfterRetention(*log, by_size, call->high_watermark, now_ms, now) == change.offset;
     return change.offset > log->start;
   });
   // Write a frame only if the log start offset rises, so that retention checks cause no I/O on an idle node.
   if (rises) {
     must_flush_ = mark_is_old_ = true;
+    LogDeletion(call->key, change.offset, is_by_size ? "retention.bytes" : "retention.ms");
     if (absl::Status status = StageChange(call->key, change); !status.ok()) return status;
   }
   call->high_watermark = change.offset;  // the field carries the new log start offset to Complete
   return absl::OkStatus();
+}
+
+// The line precedes the frame, so that a crash leaves no deletion without its line.
+void WriteLoop::LogDeletion(const PartitionKey& key, Offset start, absl::string_view cause) {
+  const std::string line = catalog_.With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    if (log == nullptr || start <= log->start) return std::string();
+    return absl::StrCat("event=records_deleted partition=", log->topic, "-", key.partition,
+                        " from=", log->start.value(), " to=", start.value(), " cause=", cause);
+  });
+  if (!line.empty()) options_.log_sink->Write(LogLevel::kInfo, "journal", line);
 }
 
 absl::Status WriteLoop::FlushAll() {

@@ -98,6 +98,7 @@ class WriteLoop {
   absl::Status StageReplacement(ChangeCall* call);
   absl::Status StageDamage(ChangeCall* call);
   absl::Status StageRetention(RetainCall* call);
+  void LogDeletion(const PartitionKey& key, Offset start, absl::string_view cause);
   absl::Status StageChange(const PartitionKey& key, Change change);
   absl::Status Commit();
   absl::Status FlushAll();

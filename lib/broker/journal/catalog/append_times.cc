@@ -1,0 +1,41 @@
+#include "broker/journal/catalog/append_times.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/little_endian.h"
+#include "broker/journal/file_names.h"
+
+namespace quorate::journal {
+
+void EncodeAppendTimes(const PartitionLog& log, std::string* out) {
+  for (const LogSegment& segment : log.segments) AppendLittleEndian(segment.appended.wall_ms, out);
+}
+
+void DecodeAppendTimes(absl::string_view times, Catalog* catalog) {
+  size_t segments = 0;
+  for (const auto& [key, log] : catalog->partitions) segments += log.segments.size();
+  if (times.size() != segments * sizeof(int64_t)) return;
+  ByteReader reader(times);
+  for (auto& [key, log] : catalog->partitions) {
+    for (LogSegment& segment : log.segments) segment.appended.wall_ms = reader.Take<int64_t>();
+  }
+}
+
+void CompleteAppendTimes(FileSystem* files, const std::string& path, AppendTime now, Catalog* catalog) {
+  for (auto& [key, log] : catalog->partitions) {
+    for (LogSegment& segment : log.segments) {
+      segment.appended.monotonic = now.monotonic;
+      if (segment.appended.is_known()) continue;
+      segment.appended.wall_ms = now.wall_ms;
+      if (segment.pass != 0) continue;  // the final name may still belong to the file that this segment replaces
+      const std::string directory = JoinPath(path, PartitionDirectoryName(log.topic, key.partition));
+      const absl::StatusOr<PathInfo> file =
+          files->Describe(JoinPath(directory, OffsetFileName(segment.base, kLogSuffix)));
+      if (file.ok() && file->modified_ms >= 0) segment.appended.wall_ms = std::min(file->modified_ms, now.wall_ms);
+    }
+  }
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,31 @@
+// File: broker/journal/catalog/append_times.h
+//
+// Carries the time of each segment's last append (LogSegment::appended) across a restart. A catalog file stores the
+// times in a trailer, behind the length that its header states. Release 1.1 ignores those bytes, so they need no
+// feature level. The modification time of a segment's file stands in for a time that the catalog lacks. It can't
+// replace the trailer, because each compaction or move renews it.
+//
+// The functions do no locking.
+#ifndef QUORATE_BROKER_JOURNAL_CATALOG_APPEND_TIMES_H_
+#define QUORATE_BROKER_JOURNAL_CATALOG_APPEND_TIMES_H_
+
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "broker/journal/catalog/catalog.h"
+#include "quorate/file_system.h"
+
+namespace quorate::journal {
+
+// Adds the times of the log's segments to `out`. Call it for each partition of a catalog file, in the file's order.
+void EncodeAppendTimes(const PartitionLog& log, std::string* out);
+// Gives the times to the segments of the catalog that was read from the same file. Ignores a list of another length.
+void DecodeAppendTimes(absl::string_view times, Catalog* catalog);
+
+// Call it after recovery. Dates the segments that came from release 1.1's catalog or from the journal's frames. `now`
+// is the last resort. `path` is the data directory.
+void CompleteAppendTimes(FileSystem* files, const std::string& path, AppendTime now, Catalog* catalog);
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_BROKER_JOURNAL_CATALOG_APPEND_TIMES_H_
