@@ -35,8 +35,12 @@
 // If an assigned topic is deleted and created again, Poll reads the new topic from its beginning. With
 // OffsetReset::kError, Poll reports OFFSET_OUT_OF_RANGE instead.
 //
-// Only records below the high watermark are returned, so a record that was read is never rolled back. Records arrive
-// decompressed, and point into memory that the enclosing FetchedRecords object owns.
+// Only records below the high watermark are returned. Records arrive decompressed, and point into memory that the
+// enclosing FetchedRecords object owns.
+//
+// An unclean election can replace records that were read. So a position is an offset and its leader epoch (KIP-320),
+// and Poll and Read go back to the first replaced offset. With OffsetReset::kError, they report OFFSET_OUT_OF_RANGE
+// instead. The consumer remembers the epochs of the offsets that it has returned, and adds them to fetches and commits.
 //
 // All methods are thread-safe. Each `done` callback runs exactly once, with no lock held. These callbacks run on the
 // node's apply thread, or on their own (NodeOptions::separate_client_callbacks). Once the node is shut down,
@@ -71,7 +75,10 @@ class ReadFrom {
  public:
   enum class Kind : uint8_t { kOffset, kBeginning, kEnd, kTime };
 
-  static ReadFrom At(Offset offset) { return ReadFrom(Kind::kOffset, offset, {}); }
+  // `leader_epoch` is for a position that the application has stored itself: see FetchedRecords::leader_epoch.
+  static ReadFrom At(Offset offset, Epoch leader_epoch = Epoch(-1)) {
+    return ReadFrom(Kind::kOffset, offset, {}, leader_epoch);
+  }
   static ReadFrom Beginning() { return ReadFrom(Kind::kBeginning, kNoOffset, {}); }
   static ReadFrom End() { return ReadFrom(Kind::kEnd, kNoOffset, {}); }  // new records only
   // The first record with that timestamp or a later one; the log end if there is none.
@@ -80,13 +87,16 @@ class ReadFrom {
   [[nodiscard]] Kind kind() const { return kind_; }
   [[nodiscard]] Offset offset() const { return offset_; }
   [[nodiscard]] absl::Time time() const { return time_; }
+  [[nodiscard]] Epoch leader_epoch() const { return leader_epoch_; }
 
  private:
-  ReadFrom(Kind kind, Offset offset, absl::Time time) : kind_(kind), offset_(offset), time_(time) {}
+  ReadFrom(Kind kind, Offset offset, absl::Time time, Epoch leader_epoch = Epoch(-1))
+      : kind_(kind), offset_(offset), time_(time), leader_epoch_(leader_epoch) {}
 
   Kind kind_;
   Offset offset_;
   absl::Time time_;
+  Epoch leader_epoch_;
 };
 
 struct ConsumerRecord {
@@ -101,10 +111,12 @@ struct ConsumerRecord {
 struct FetchedRecords {
   std::vector<ConsumerRecord> records = {};
   // The next offset to read, usually the last record's offset plus one. It is higher if the read skipped transaction
-  // markers, aborted records, or gaps left by compaction.
+  // markers, aborted records, or gaps left by compaction. After an unclean election, it may lie below the read's start.
   Offset next = kNoOffset;
   Offset high_watermark = kNoOffset;                     // the end of the committed records, as this replica knows it
   std::vector<std::shared_ptr<const void>> memory = {};  // owns the bytes that `records` point to
+  // The leader epoch of `next`, or -1. If you store `next` outside a group, store this too, for ReadFrom::At.
+  Epoch leader_epoch = Epoch(-1);
 };
 
 // The next offset to read in each partition. Use FetchedRecords::next, or the offset of the last handled record plus
@@ -116,7 +128,7 @@ enum class OffsetReset : uint8_t { kBeginning, kEnd, kError };
 
 // The comments name the equivalent settings of Kafka's consumer.
 struct ConsumerOptions {
-  bool read_committed = false;  // isolation.level: hide records of open and aborted transactions
+  bool read_committed = true;  // isolation.level: hide records of open and aborted transactions
   // auto.offset.reset, for Poll. The default resumes at the oldest record that still exists.
   OffsetReset offset_reset = OffsetReset::kBeginning;
   int32_t partition_bytes = 1 << 20;  // max.partition.fetch.bytes, for Poll; the first batch may exceed it
@@ -134,10 +146,10 @@ struct ConsumerOptions {
 
   // max.poll.records: the most records that one Poll returns, with Assign too. Positions and commits stop behind them.
   size_t max_poll_records = 500;
-  // Whether the auto_commit of Unsubscribe and of the destructor covers the records of the last Poll. It never does
-  // while an exception unwinds the stack. Set it to false if a handler can fail in another way, such as by returning an
-  // error: the partition's next owner then gets those records again.
-  bool commit_last_poll = true;
+  // Whether the auto_commit of Unsubscribe and of the destructor covers the records of the last Poll. By default it
+  // doesn't, because their handler may have failed, and the partition's next owner gets them again. It never does while
+  // an exception unwinds the stack.
+  bool commit_last_poll = false;
 };
 
 // These callbacks run inside Poll, on its thread, and may call the consumer. Each may be null. Rebalances are eager:
@@ -155,6 +167,8 @@ struct RebalanceCallbacks {
 struct GroupMembership {
   int32_t generation = -1;
   std::string member_id = {};
+  // Opaque. It lets a transaction commit offsets with the leader epochs at which this consumer has read them.
+  std::shared_ptr<const void> read_epochs = {};
 };
 
 struct ReadOptions {

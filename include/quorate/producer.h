@@ -5,9 +5,8 @@
 //
 //   auto producer = quorate::Producer::Create(node.get(), {});
 //   if (!producer.ok()) return producer.status();
-//   (*producer)->Send({.topic = "orders", .key = "42", .value = "paid"},
-//                     [](absl::StatusOr<quorate::RecordPosition> stored) { … });
-//   (*producer)->Flush(absl::Seconds(5));
+//   (*producer)->Send({.topic = "orders", .key = "42", .value = "paid"}, nullptr);
+//   return (*producer)->Flush(absl::Seconds(5));   // OK if the record is stored
 //
 // While a partition has a batch in flight, new records for that partition collect in the next batch. The producer never
 // waits for a batch to fill. A missing topic is created if auto.create.topics.enable allows it.
@@ -17,8 +16,8 @@
 // change the producer retries, and fails the record only when the delivery timeout expires. OutcomeOf(status) then says
 // whether the record may have been stored anyway.
 //
-// Memory is bounded: a record counts against buffer_bytes until its callback begins. When the buffer is full,
-// SendOrWait waits, TrySend returns kOverloaded, and Send passes kOverloaded to the callback.
+// Memory is bounded: a record counts against buffer_bytes until its callback begins. When the buffer is full, Send
+// waits for room, and TrySend returns kOverloaded.
 //
 // All methods are thread-safe, and don't block unless they say so. Each callback runs exactly once, with no lock held.
 // Callbacks run on the node's apply thread, or on their own (NodeOptions::separate_client_callbacks). A callback
@@ -73,7 +72,7 @@ struct ProducerOptions {
   // batch's records instead.
   bool idempotence = true;
   RecordCompression compression = RecordCompression::kNone;  // compression.type
-  absl::Duration delivery_timeout = absl::Minutes(2);        // delivery.timeout.ms: from Send to the callback
+  absl::Duration delivery_timeout = absl::Minutes(2);        // delivery.timeout.ms: from Send's return on
   size_t buffer_bytes = 32u << 20;                           // buffer.memory: for records whose callback hasn't run
   size_t batch_bytes = 1'000'000;                            // batch.size, before compression
   // transactional.id. If set, records are sent only in transactions, which need Acks::kAll and idempotence.
@@ -122,19 +121,25 @@ class Producer {
   // pending records complete, call Flush first.
   virtual ~Producer() = default;
 
-  // Copies the record. `done` may be null. A later record may be stored even if this one is refused with kOverloaded.
+  // Copies the record. `done` gets its result. If `done` is null, the next Flush reports a failure. A later record may
+  // be stored even if this one fails.
   //
-  // Send blocks only when refusals pile up. Each refused record queues a callback, and this queue grows while the apply
-  // thread is busy. Once thousands of callbacks are queued, each further refusal blocks the caller for up to a
-  // millisecond, or for up to a second once the node has stopped.
+  // While the buffer is full, Send blocks for up to delivery_timeout, and then fails the record with kOverloaded. Only
+  // callbacks that begin make room, so don't hold a lock that they need. Send doesn't wait for room inside a callback,
+  // or if the application has supplied the node's executors, as on a simulated clock.
+  //
+  // Each refused record queues its callback. Once thousands are queued, each further refusal blocks the caller for up
+  // to a millisecond, or for up to a second once the node has stopped.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
-  // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed. Returns
-  // kDeadlineExceeded after `timeout`, and kRefused if it is called from a callback. Don't call it on a simulated
-  // clock, which can't advance while the call blocks.
+  // Blocks until all earlier records are complete and their callbacks have run. Returns the first failure since the
+  // last Flush that no callback has received, or else OK. Returns kDeadlineExceeded after `timeout`, and kRefused if it
+  // is called from a callback; both leave a failure to the next Flush. Don't call it on a simulated clock, which can't
+  // advance while the call blocks.
   virtual absl::Status Flush(absl::Duration timeout) = 0;
 
-  // Like Send, but returns a refusal such as kOverloaded directly. `done` is moved from only if the result is OK.
+  // Like Send, but never blocks, and returns a refusal such as kOverloaded directly. `done` is moved from only if the
+  // result is OK.
   virtual absl::Status TrySend(const ProducerRecord& record, Done&& done) {
     return SendOrWait(record, std::move(done), absl::ZeroDuration());
   }

@@ -1,6 +1,6 @@
 # client_records: Producer and Consumer.
 quorate_room(client_records
-  SOURCES batch_sender.cc consumer.cc partition_fetch.cc pending_calls.cc prefetcher.cc producer.cc
+  SOURCES batch_sender.cc consumer.cc partition_fetch.cc pending_calls.cc prefetcher.cc producer.cc read_epochs.cc
   COLD_SOURCES transaction_manager.cc consumer_offsets.cc group_member.cc
   DEPENDS quorate::client_core quorate::wire
   PRIVATE_DEPENDS PkgConfig::LIBZ)

@@ -21,6 +21,7 @@
 #include "broker/client/partition_fetch.h"
 #include "broker/client/pending_calls.h"
 #include "broker/client/prefetcher.h"
+#include "broker/client/read_epochs.h"
 #include "cluster/client/errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -57,25 +58,28 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
         options_(std::move(options)),
         calls_(std::make_shared<PendingCalls>(node_)),
         offsets_(std::make_shared<ConsumerOffsets>(node_, options_, calls_)),
-        prefetcher_(std::make_shared<Prefetcher>(node_, options_)) {}
+        prefetcher_(std::make_shared<Prefetcher>(node_, options_, epochs_)) {}
 
   void Read(const TopicPartition& partition, ReadFrom from, ReadOptions options, Consumer::ReadDone done);
   void FindOffset(const TopicPartition& partition, ReadFrom from, Consumer::OffsetDone done);
   absl::StatusOr<std::vector<TopicPartition>> ListPartitions(absl::string_view topic);
   absl::Status Assign(std::vector<TopicPartition> partitions, ReadFrom from);
+  absl::Status Seek(const TopicPartition& partition, ReadFrom from) {
+    return prefetcher_->Seek(partition, WithEpoch(partition, from));
+  }
   absl::Status Subscribe(const std::vector<std::string>& topics, const RebalanceCallbacks& callbacks);
   absl::Status Unsubscribe(bool calls_back);
   absl::StatusOr<Consumer::Polled> Poll(absl::Duration timeout);
   Membership membership() {
     const MutexLock lock(mutex_);
-    return membership_;
+    return {membership_.generation, membership_.member_id, epochs_};
   }
   void Wake() {
     woken_ = true;
     prefetcher_->Interrupt();
   }
   void Commit(const Positions& positions, Consumer::CommitDone done);
-  ConsumerOffsets& offsets() { return *offsets_; }
+  void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
   Prefetcher& prefetcher() { return *prefetcher_; }
   void StopPolling(const absl::Status& cause) override;
   void LeaveGroup(const std::shared_ptr<void>& token) override;
@@ -94,10 +98,12 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   struct Departure {
     std::shared_ptr<GroupMember> member;
     Membership membership;
-    Positions positions;
+    EpochPositions positions;
     TopicIds topics;
   };
 
+  // Adds the leader epoch to an offset that this consumer has returned, unless the application has named one.
+  ReadFrom WithEpoch(const TopicPartition& partition, ReadFrom from);
   // Handles the group member's events, and auto-commits if the interval has passed.
   absl::Status ServeGroup(const SubscriptionPtr& subscription);
   absl::Status OnAssigned(const SubscriptionPtr& subscription, const GroupEvent& event);
@@ -109,6 +115,7 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
 
   const std::shared_ptr<LocalNode> node_;
   const ConsumerOptions options_;
+  const std::shared_ptr<ReadEpochs> epochs_ = std::make_shared<ReadEpochs>();
   const std::shared_ptr<PendingCalls> calls_;
   const std::shared_ptr<ConsumerOffsets> offsets_;
   const std::shared_ptr<Prefetcher> prefetcher_;
@@ -129,19 +136,31 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
 
 // ---- Single requests -----------------------------------------------------------------------------------
 
+ReadFrom ConsumerCore::WithEpoch(const TopicPartition& partition, ReadFrom from) {
+  if (from.kind() != ReadFrom::Kind::kOffset || from.leader_epoch() >= Epoch(0)) return from;
+  const std::optional<NodeView> view = node_->View();
+  return view.has_value() ? ReadFrom::At(from.offset(), epochs_->Find(*view->image, partition, from.offset())) : from;
+}
+
 void ConsumerCore::Read(const TopicPartition& partition, ReadFrom from, ReadOptions options, Consumer::ReadDone done) {
   const auto callback = std::make_shared<Consumer::ReadDone>(std::move(done));
   const uint64_t id = calls_->Add(options.wait_max + kReadGrace, [callback](absl::Status cause) {
     if (*callback) std::exchange(*callback, nullptr)(std::move(cause));
   });
   if (id == 0) return;
-  FetchPartition(node_, {partition, from, options.bytes_max, options.wait_max, options_.read_committed},
-                 [calls = calls_, id, callback](absl::StatusOr<RawRecords> raw) {
-                   calls->Complete(id, [callback, raw = std::move(raw)]() mutable {
-                     if (!*callback) return;
-                     std::exchange(*callback, nullptr)(raw.ok() ? DecodeRecords(*raw) : raw.status());
-                   });
-                 });
+  FetchParams params{partition, WithEpoch(partition, from), options.bytes_max, options.wait_max,
+                     options_.read_committed};
+  params.rewinds = options_.offset_reset != OffsetReset::kError;
+  auto on_fetched = [calls = calls_, epochs = epochs_, partition, id, callback](absl::StatusOr<RawRecords> raw) {
+    calls->Complete(id, [epochs, partition, callback, raw = std::move(raw)] {
+      if (!*callback) return;
+      std::vector<EpochSpan> spans;
+      absl::StatusOr<FetchedRecords> records = raw.ok() ? DecodeRecords(*raw, &spans) : raw.status();
+      if (records.ok()) epochs->Note(partition, raw->topic, spans, records->next);
+      std::exchange(*callback, nullptr)(std::move(records));
+    });
+  };
+  FetchPartition(node_, epochs_, std::move(params), std::move(on_fetched));
 }
 
 void ConsumerCore::FindOffset(const TopicPartition& partition, ReadFrom from, Consumer::OffsetDone done) {
@@ -152,24 +171,46 @@ void ConsumerCore::FindOffset(const TopicPartition& partition, ReadFrom from, Co
   if (id == 0) return;
   FetchParams params{partition, from, 0, kFindOffsetWait, options_.read_committed};
   params.offset_only = true;
-  FetchPartition(node_, std::move(params), [calls = calls_, id, report](const absl::StatusOr<RawRecords>& raw) {
+  auto on_found = [calls = calls_, epochs = epochs_, partition, id, report](const absl::StatusOr<RawRecords>& raw) {
+    if (raw.ok()) epochs->Note(partition, raw->topic, raw->from, raw->from_epoch);
     const absl::StatusOr<Offset> found = raw.ok() ? absl::StatusOr<Offset>(raw->from) : raw.status();
     calls->Complete(id, [report, found] { report(found); });
-  });
+  };
+  FetchPartition(node_, epochs_, std::move(params), std::move(on_found));
 }
 
 void ConsumerCore::Commit(const Positions& positions, Consumer::CommitDone done) {
+  EpochPositions with_epochs;
+  for (const auto& [partition, offset] : positions) {
+    with_epochs.push_back({partition, offset, WithEpoch(partition, ReadFrom::At(offset)).leader_epoch()});
+  }
   {
     // The final commit omits the last Poll, and must not undo this one.
     const MutexLock lock(mutex_);
-    prefetcher_->OnCommit(positions);
+    prefetcher_->OnCommit(with_epochs);
     if (departure_.has_value()) {
       std::erase_if(departure_->positions, [&](const auto& position) {
-        return std::ranges::count(positions, position.first, &Positions::value_type::first) > 0;
+        return std::ranges::count(positions, position.partition, &Positions::value_type::first) > 0;
       });
     }
   }
-  offsets_->Commit(positions, membership(), prefetcher_->Topics(), std::move(done));
+  offsets_->Commit(with_epochs, membership(), prefetcher_->Topics(), std::move(done));
+}
+
+void ConsumerCore::Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done) {
+  offsets_->Committed(partitions, [node = node_, epochs = epochs_,
+                                   done = std::move(done)](const absl::StatusOr<EpochPositions>& found) mutable {
+    if (!done) return;
+    if (!found.ok()) return std::move(done)(found.status());
+    const std::optional<NodeView> view = node->View();
+    Positions positions;
+    for (const auto& [partition, offset, epoch] : *found) {
+      const std::optional<TopicInfo> topic = view.has_value() ? view->image->FindTopic(partition.topic) : std::nullopt;
+      if (topic.has_value()) epochs->Note(partition, topic->id, offset, epoch);
+      positions.emplace_back(partition, offset);
+    }
+    std::move(done)(std::move(positions));
+  });
 }
 
 absl::StatusOr<std::vector<TopicPartition>> ConsumerCore::ListPartitions(absl::string_view topic) {
@@ -193,7 +234,8 @@ absl::Status ConsumerCore::Assign(std::vector<TopicPartition> partitions, ReadFr
       return Misuse(absl::StrCat(partition.topic, "-", partition.partition,
                                  ": the topic name must not be empty, and the partition must not be negative"));
     }
-    starts.emplace_back(std::move(partition), from);
+    const ReadFrom start = WithEpoch(partition, from);
+    starts.emplace_back(std::move(partition), start);
   }
   {
     const MutexLock lock(mutex_);
@@ -316,8 +358,9 @@ absl::Status ConsumerCore::ServeGroup(const SubscriptionPtr& subscription) {
 
 absl::Status ConsumerCore::OnAssigned(const SubscriptionPtr& subscription, const GroupEvent& event) {
   Prefetcher::Starts starts;
-  for (const auto& [partition, committed] : event.positions) {
-    starts.emplace_back(partition, committed != kNoOffset ? ReadFrom::At(committed) : ResetOf(options_.offset_reset));
+  for (const auto& [partition, committed, epoch] : event.positions) {
+    starts.emplace_back(partition,
+                        committed != kNoOffset ? ReadFrom::At(committed, epoch) : ResetOf(options_.offset_reset));
   }
   {
     const MutexLock lock(mutex_);
@@ -339,7 +382,7 @@ absl::Status ConsumerCore::OnRevoked(const SubscriptionPtr& subscription, bool l
   const RebalanceCallbacks& callbacks = subscription->callbacks;
   absl::Status status = RunRebalanceCallback(lost && callbacks.on_lost ? callbacks.on_lost : callbacks.on_revoked,
                                              prefetcher_->Assignment());
-  Positions positions;
+  EpochPositions positions;
   TopicIds topics;
   Membership member;
   {
@@ -363,7 +406,7 @@ void ConsumerCore::StopPolling(const absl::Status& cause) {
   if (subscription_ == nullptr || !stopped_.ok()) return;
   stopped_ = cause;
   departure_ = Departure{subscription_->member, membership_,
-                         options_.auto_commit ? prefetcher_->KnownPositions(LastPoll::kOmitted) : Positions(),
+                         options_.auto_commit ? prefetcher_->KnownPositions(LastPoll::kOmitted) : EpochPositions(),
                          prefetcher_->Topics()};
   prefetcher_->Close(cause);
 }
@@ -407,16 +450,14 @@ class ConsumerHandle final : public Consumer {
   absl::Status Assign(std::vector<TopicPartition> partitions, ReadFrom from) override {
     return core_->Assign(std::move(partitions), from);
   }
-  absl::Status Seek(const TopicPartition& partition, ReadFrom from) override {
-    return core_->prefetcher().Seek(partition, from);
-  }
+  absl::Status Seek(const TopicPartition& partition, ReadFrom from) override { return core_->Seek(partition, from); }
   [[nodiscard]] std::optional<Offset> Position(const TopicPartition& partition) const override {
     return core_->prefetcher().Position(partition);
   }
   absl::StatusOr<Polled> Poll(absl::Duration timeout) override { return core_->shared_from_this()->Poll(timeout); }
   void Commit(Positions positions, CommitDone done) override { core_->Commit(positions, std::move(done)); }
   void Committed(std::vector<TopicPartition> partitions, CommittedDone done) override {
-    core_->offsets().Committed(partitions, std::move(done));
+    core_->Committed(partitions, std::move(done));
   }
   absl::Status Subscribe(const std::vector<std::string>& topics, const RebalanceCallbacks& callbacks) override {
     return core_->shared_from_this()->Subscribe(topics, callbacks);

@@ -102,9 +102,9 @@ IndexesByTopic IndexByTopic(const std::vector<TopicPartition>& partitions) {
   return indexes;
 }
 
-std::vector<TopicPartition> PartitionsOf(const Positions& positions) {
+std::vector<TopicPartition> PartitionsOf(const EpochPositions& positions) {
   std::vector<TopicPartition> partitions;
-  for (const auto& [partition, offset] : positions) partitions.push_back(partition);
+  for (const EpochPosition& position : positions) partitions.push_back(position.partition);
   return partitions;
 }
 
@@ -125,13 +125,13 @@ absl::Status GroupError(const std::string& group, wire::ErrorCode error) {
 
 // Extracts the committed offsets from the response, which lists the topics and partitions in request order. The
 // partitions of a deleted topic (UNKNOWN_TOPIC_ID) get kNoOffset.
-absl::StatusOr<Positions> PositionsOf(const std::string& group, const std::vector<TopicPartition>& partitions,
-                                      const absl::StatusOr<wire::OffsetFetchResponse>& response) {
+absl::StatusOr<EpochPositions> PositionsOf(const std::string& group, const std::vector<TopicPartition>& partitions,
+                                           const absl::StatusOr<wire::OffsetFetchResponse>& response) {
   if (!response.ok()) return response.status();
   if (response->groups.size() != 1) return MismatchedResponse();
   if (response->groups[0].error_code != wire::kNone) return GroupError(group, response->groups[0].error_code);
-  Positions positions;
-  for (const TopicPartition& partition : partitions) positions.emplace_back(partition, kNoOffset);
+  EpochPositions positions;
+  for (const TopicPartition& partition : partitions) positions.push_back({partition, kNoOffset});
   const std::vector<wire::OffsetFetchResponse::Topics>& topics = response->groups[0].topics;
   size_t at = 0;
   for (const auto& [name, indexes] : IndexByTopic(partitions)) {
@@ -141,7 +141,9 @@ absl::StatusOr<Positions> PositionsOf(const std::string& group, const std::vecto
       if (found.error_code != wire::kNone && found.error_code != wire::kUnknownTopicId) {
         return GroupError(group, found.error_code);
       }
-      if (found.committed_offset >= 0) positions[indexes[i]].second = Offset(found.committed_offset);
+      if (found.committed_offset < 0) continue;
+      positions[indexes[i]].offset = Offset(found.committed_offset);
+      positions[indexes[i]].epoch = Epoch(found.committed_leader_epoch);
     }
     ++at;
   }
@@ -160,7 +162,7 @@ absl::Status ConsumerOffsets::CheckArguments(const std::vector<TopicPartition>& 
   return wrong.empty() ? absl::OkStatus() : MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, wrong);
 }
 
-void ConsumerOffsets::Commit(const Positions& positions, const Membership& member, const TopicIds& topics,
+void ConsumerOffsets::Commit(const EpochPositions& positions, const Membership& member, const TopicIds& topics,
                              Consumer::CommitDone done) {
   const auto report = [done = std::make_shared<Consumer::CommitDone>(std::move(done))](absl::Status status) {
     if (*done) std::exchange(*done, nullptr)(std::move(status));
@@ -177,11 +179,11 @@ void ConsumerOffsets::Commit(const Positions& positions, const Membership& membe
   Enqueue(std::move(commit), positions, member, topics);
 }
 
-void ConsumerOffsets::AutoCommit(const Positions& positions, const Membership& member, const TopicIds& topics) {
+void ConsumerOffsets::AutoCommit(const EpochPositions& positions, const Membership& member, const TopicIds& topics) {
   if (!positions.empty()) Enqueue(QueuedCommit(), positions, member, topics);
 }
 
-void ConsumerOffsets::Enqueue(QueuedCommit commit, const Positions& positions, const Membership& member,
+void ConsumerOffsets::Enqueue(QueuedCommit commit, const EpochPositions& positions, const Membership& member,
                               const TopicIds& topics) {
   const std::optional<NodeView> view = node_->View();
   if (!view.has_value()) return;  // the node has stopped, and has already failed the call
@@ -195,7 +197,8 @@ void ConsumerOffsets::Enqueue(QueuedCommit commit, const Positions& positions, c
     const auto known = topics.find(name);
     topic.topic_id = known != topics.end() ? known->second.value() : TopicIdOf(*view->image, name);
     for (const size_t i : indexes) {
-      topic.partitions.push_back({positions[i].first.partition, positions[i].second.value(), -1, std::nullopt});
+      const auto& [partition, offset, epoch] = positions[i];
+      topic.partitions.push_back({partition.partition, offset.value(), epoch.value(), std::nullopt});
     }
   }
   {
@@ -264,23 +267,23 @@ void ConsumerOffsets::OnCommitEnded() {
   StartNextCommit();
 }
 
-void ConsumerOffsets::Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done) {
-  const auto report =
-      [done = std::make_shared<Consumer::CommittedDone>(std::move(done))](absl::StatusOr<Positions> positions) {
-        if (*done) std::exchange(*done, nullptr)(std::move(positions));
-      };
+void ConsumerOffsets::Committed(const std::vector<TopicPartition>& partitions, LocalNode::Done<EpochPositions> done) {
+  const auto report = [done = std::make_shared<LocalNode::Done<EpochPositions>>(std::move(done))](
+                          absl::StatusOr<EpochPositions> positions) {
+    if (*done) std::exchange(*done, nullptr)(std::move(positions));
+  };
   const absl::Status invalid = CheckArguments(partitions);
   if (!invalid.ok()) return calls_->Refuse([report, invalid] { report(invalid); });
   const uint64_t id = calls_->Add(options_.commit_timeout + kLastAttemptMax,
                                   [report](absl::Status cause) { report(std::move(cause)); });
   if (id == 0) return;
-  FetchCommitted(node_, options_, partitions, [calls = calls_, id, report](absl::StatusOr<Positions> positions) {
+  FetchCommitted(node_, options_, partitions, [calls = calls_, id, report](absl::StatusOr<EpochPositions> positions) {
     calls->Complete(id, [report, positions = std::move(positions)]() mutable { report(std::move(positions)); });
   });
 }
 
 void FetchCommitted(const std::shared_ptr<LocalNode>& node, const ConsumerOptions& options,
-                    const std::vector<TopicPartition>& partitions, LocalNode::Done<Positions> done) {
+                    const std::vector<TopicPartition>& partitions, LocalNode::Done<EpochPositions> done) {
   const std::optional<NodeView> view = node->View();
   if (!view.has_value()) return;
   wire::OffsetFetchRequest request;

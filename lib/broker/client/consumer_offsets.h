@@ -18,6 +18,7 @@
 #include "base/mutex.h"
 #include "broker/client/local_node.h"
 #include "broker/client/pending_calls.h"
+#include "broker/client/read_epochs.h"
 #include "quorate/consumer.h"
 
 namespace quorate::client {
@@ -30,22 +31,23 @@ using TopicIds = std::map<std::string, TopicId>;
 
 // Fetches the group's committed offsets. `done` runs once, on any thread, unless the node stops first.
 void FetchCommitted(const std::shared_ptr<LocalNode>& node, const ConsumerOptions& options,
-                    const std::vector<TopicPartition>& partitions, LocalNode::Done<Positions> done);
+                    const std::vector<TopicPartition>& partitions, LocalNode::Done<EpochPositions> done);
 
 class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
  public:
   ConsumerOffsets(std::shared_ptr<LocalNode> node, ConsumerOptions options, std::shared_ptr<PendingCalls> calls)
       : node_(std::move(node)), options_(std::move(options)), calls_(std::move(calls)) {}
 
-  void Commit(const Positions& positions, const Membership& member, const TopicIds& topics, Consumer::CommitDone done);
+  void Commit(const EpochPositions& positions, const Membership& member, const TopicIds& topics,
+              Consumer::CommitDone done);
   // Queues a commit that has no callback. The commit is still sent if the consumer is closed in the meantime. A failure
   // is ignored, because the next commit carries newer offsets anyway.
-  void AutoCommit(const Positions& positions, const Membership& member, const TopicIds& topics);
+  void AutoCommit(const EpochPositions& positions, const Membership& member, const TopicIds& topics);
   // Runs `task` after all earlier commits have ended. The task may run on any thread, and is dropped if the node stops
   // first.
   void AfterCommits(Task task);
   [[nodiscard]] bool IsCommitting();
-  void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
+  void Committed(const std::vector<TopicPartition>& partitions, LocalNode::Done<EpochPositions> done);
   // Call PendingCalls::Close first, which fails all commits that Commit() has queued. This method then drops those
   // commits from the queue without sending them.
   void Close() { StartNextCommit(); }
@@ -60,7 +62,7 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
   };
 
   [[nodiscard]] absl::Status CheckArguments(const std::vector<TopicPartition>& partitions) const;
-  void Enqueue(QueuedCommit commit, const Positions& positions, const Membership& member, const TopicIds& topics);
+  void Enqueue(QueuedCommit commit, const EpochPositions& positions, const Membership& member, const TopicIds& topics);
   void StartNextCommit();
   void Start(QueuedCommit next);
   void OnCommitEnded();

@@ -180,7 +180,7 @@ void GroupMember::RetryJoin(wire::ErrorCode error) {
 void GroupMember::FetchOffsets() {
   const std::optional<NodeView> view = node_->View();
   if (!view.has_value()) return;
-  if (partitions_.empty()) return OnOffsets(Positions());
+  if (partitions_.empty()) return OnOffsets(EpochPositions());
   // OffsetFetch needs the topic ids. The group's leader may assign a topic that this node doesn't know yet. In that
   // case, wait until this node's metadata has the topic.
   const auto is_unknown = [&](const TopicPartition& each) { return !view->image->FindTopic(each.topic).has_value(); };
@@ -190,7 +190,7 @@ void GroupMember::FetchOffsets() {
   FetchCommitted(node_, options_, partitions_, Then(&GroupMember::OnOffsets));
 }
 
-void GroupMember::OnOffsets(const absl::StatusOr<Positions>& positions) {
+void GroupMember::OnOffsets(const absl::StatusOr<EpochPositions>& positions) {
   if (!positions.ok()) {
     Report({.error = positions.status()});
     return After(kRefusedJoinBackoff, &GroupMember::FetchOffsets);

@@ -37,9 +37,9 @@ namespace quorate::client {
 struct GroupEvent {
   enum class Kind : uint8_t { kAssigned, kRevoked, kLost, kError };
   Kind kind = Kind::kError;
-  Membership membership = {};  // for kAssigned
-  Positions positions = {};    // for kAssigned: the committed offsets, or kNoOffset
-  absl::Status error = {};     // for kError; the member keeps trying
+  Membership membership = {};     // for kAssigned
+  EpochPositions positions = {};  // for kAssigned: the committed offsets, or kNoOffset
+  absl::Status error = {};        // for kError; the member keeps trying
 };
 
 class GroupMember : public std::enable_shared_from_this<GroupMember> {
@@ -83,7 +83,7 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   void OnSynced(const absl::StatusOr<wire::SyncGroupResponse>& response);
   void RetryJoin(wire::ErrorCode error);
   void FetchOffsets();
-  void OnOffsets(const absl::StatusOr<Positions>& positions);
+  void OnOffsets(const absl::StatusOr<EpochPositions>& positions);
   void SendHeartbeat();
   void OnHeartbeat(const absl::StatusOr<wire::HeartbeatResponse>& response);
   // Starts a rebalance. If the consumer has an assignment, the member reports kRevoked (or kLost, if `lost`) and waits

@@ -37,8 +37,14 @@ int64_t TimestampOf(const ReadFrom& from) {
 
 class PartitionFetch : public std::enable_shared_from_this<PartitionFetch> {
  public:
-  PartitionFetch(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done)
-      : node_(std::move(node)), params_(std::move(params)), done_(std::move(done)), topic_(params_.topic) {
+  PartitionFetch(std::shared_ptr<LocalNode> node, std::shared_ptr<ReadEpochs> epochs, FetchParams params,
+                 LocalNode::Done<RawRecords> done)
+      : node_(std::move(node)),
+        epochs_(std::move(epochs)),
+        params_(std::move(params)),
+        done_(std::move(done)),
+        epoch_(params_.from.leader_epoch()),
+        topic_(params_.topic) {
     if (params_.from.kind() == ReadFrom::Kind::kOffset) offset_ = params_.from.offset();
   }
 
@@ -47,20 +53,24 @@ class PartitionFetch : public std::enable_shared_from_this<PartitionFetch> {
 
  private:
   void RetryLater(absl::Status cause);
-  void ListOffset(int64_t timestamp, std::function<void(Offset)> then);
+  void ListOffset(int64_t timestamp, std::function<void(Offset, Epoch)> then);
   void Fetch(Instant now);
   void OnFetched(wire::FetchResponse response);
+  void OnDiverged(wire::FetchResponse::PartitionData data);
   void OnUnreachable(const absl::Status& cause);
   void Fail(wire::ErrorCode error, absl::string_view text);
 
   const std::shared_ptr<LocalNode> node_;
+  const std::shared_ptr<ReadEpochs> epochs_;
   const FetchParams params_;
   LocalNode::Done<RawRecords> done_;
   Instant deadline_ = Instant::Infinite();       // set by the first attempt
   Instant missing_until_ = Instant::Infinite();  // when to stop waiting for a partition that doesn't exist
   Offset offset_ = kNoOffset;                    // the first offset to fetch; kNoOffset until ListOffsets returns it
+  Epoch epoch_;                                  // the leader epoch of `offset_`
   TopicId topic_;
   NodeId leader_ = kNoNode;
+  int32_t leader_epoch_ = -1;
   bool is_local_ = false;  // the fetch goes to this node's replica
 };
 
@@ -90,23 +100,28 @@ void PartitionFetch::Attempt(bool at_leader) {
   if (topic_ != TopicId() && topic_ != topic->id && offset_ != kNoOffset) {
     if (!params_.follows_new_topic) return Fail(wire::kOffsetOutOfRange, "the topic was deleted and created again");
     offset_ = Offset(0);
+    epoch_ = kNoLeaderEpoch;
   }
   topic_ = topic->id;
   leader_ = info->leader;
+  leader_epoch_ = info->leader_epoch;
   is_local_ = at_leader ? leader_ == node_->id() : info->HasReplica(node_->id());
-  if (offset_ != kNoOffset && params_.offset_only) return std::move(done_)(RawRecords{offset_, {}, topic_});
+  if (offset_ != kNoOffset && params_.offset_only) return std::move(done_)(RawRecords{offset_, {}, topic_, epoch_});
   if (offset_ != kNoOffset) return Fetch(view->now);
-  const auto start_at = [self = shared_from_this()](Offset offset) {
+  const auto start_at = [self = shared_from_this()](Offset offset, Epoch epoch) {
     self->offset_ = offset;
+    self->epoch_ = epoch;
     self->Attempt();
   };
-  ListOffset(TimestampOf(params_.from), [self = shared_from_this(), start_at](Offset found) {
-    if (found != kNoOffset) return start_at(found);
+  ListOffset(TimestampOf(params_.from), [self = shared_from_this(), start_at](Offset found, Epoch epoch) {
+    if (found != kNoOffset) return start_at(found, epoch);
     // If no record has that timestamp or a later one, start at the log end.
-    self->ListOffset(wire::kLatestTimestamp, [self, start_at](Offset end) {
+    self->ListOffset(wire::kLatestTimestamp, [self, start_at](Offset end, Epoch end_epoch) {
       // A matching record may have arrived between the two requests. It lies below `end`, so search once more.
       self->ListOffset(TimestampOf(self->params_.from),
-                       [start_at, end](Offset arrived) { start_at(arrived != kNoOffset ? arrived : end); });
+                       [start_at, end, end_epoch](Offset arrived, Epoch arrived_epoch) {
+                         arrived != kNoOffset ? start_at(arrived, arrived_epoch) : start_at(end, end_epoch);
+                       });
     });
   });
 }
@@ -131,7 +146,7 @@ void PartitionFetch::Fail(wire::ErrorCode error, absl::string_view text) {
   std::move(done_)(std::move(status));
 }
 
-void PartitionFetch::ListOffset(int64_t timestamp, std::function<void(Offset)> then) {
+void PartitionFetch::ListOffset(int64_t timestamp, std::function<void(Offset, Epoch)> then) {
   if (leader_ == kNoNode) return Fail(wire::kLeaderNotAvailable, "it has no leader at the moment");
   wire::ListOffsetsRequest request;
   request.replica_id = -1;
@@ -147,7 +162,7 @@ void PartitionFetch::ListOffset(int64_t timestamp, std::function<void(Offset)> t
         }
         const wire::ListOffsetsResponse::ListOffsetsPartitionResponse& found = response->topics[0].partitions[0];
         if (found.error_code != wire::kNone) return self->Fail(found.error_code, "ListOffsets failed at its leader");
-        then(Offset(found.offset));
+        then(Offset(found.offset), Epoch(found.leader_epoch));
       });
 }
 
@@ -165,6 +180,12 @@ void PartitionFetch::Fetch(Instant now) {
   wire::FetchRequest::FetchPartition& partition = topic.partitions.emplace_back();
   partition.partition = params_.partition.partition;
   partition.fetch_offset = offset_.value();
+  // A replica that lacks the position's epoch would call the offset out of range. So name an epoch only once this
+  // node's metadata has reached it, and let a replica refuse whose metadata is older.
+  if (epoch_ >= Epoch(0) && epoch_.value() <= leader_epoch_) {
+    partition.last_fetched_epoch = epoch_.value();
+    partition.current_leader_epoch = leader_epoch_;
+  }
   partition.partition_max_bytes = params_.bytes_max;
   node_->Fetch(is_local_ ? node_->id() : leader_, std::move(request),
                [self = shared_from_this()](absl::StatusOr<wire::FetchResponse> response) {
@@ -178,20 +199,38 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
   }
   wire::FetchResponse::PartitionData& data = response.responses[0].partitions[0];
   // If this node's replica is a follower, it may be lagging, damaged or offline. Fetch from the leader before reporting
-  // an error.
-  if (data.error_code != wire::kNone && is_local_ && leader_ != node_->id()) return Attempt(true);
+  // an error, or before going back.
+  const bool diverges = data.diverging_epoch.end_offset >= 0;
+  if ((data.error_code != wire::kNone || diverges) && is_local_ && leader_ != node_->id()) return Attempt(true);
   if (data.error_code == wire::kUnknownTopicId || data.error_code == wire::kInconsistentTopicId) {
     return Fail(wire::kUnknownTopicOrPartition, "its topic is being created or deleted");
   }
   if (data.error_code != wire::kNone) {
     return Fail(data.error_code, absl::StrCat("the fetch failed at offset ", offset_.value()));
   }
+  if (diverges) return OnDiverged(std::move(data));
   // A fetch from another broker waits for at most kRemoteWaitMax, which may be less than the caller wants to wait. So
   // after an empty response, fetch again until the caller's deadline.
   if (!is_local_ && data.records.empty() && node_->Now().value_or(deadline_) < deadline_) {
     return node_->Post([self = shared_from_this()] { self->Attempt(); });
   }
-  std::move(done_)(RawRecords{offset_, std::move(data), topic_});
+  std::move(done_)(RawRecords{offset_, std::move(data), topic_, epoch_});
+}
+
+void PartitionFetch::OnDiverged(wire::FetchResponse::PartitionData data) {
+  const Epoch common(data.diverging_epoch.epoch);
+  const Offset replaced =
+      std::min(Offset(data.diverging_epoch.end_offset), epochs_->FirstLost(params_.partition, common, epoch_));
+  if (replaced >= offset_) {  // the position's epoch has ended without a record below the position
+    epoch_ = common < epoch_ ? common : kNoLeaderEpoch;
+    return node_->Post([self = shared_from_this()] { self->Attempt(); });
+  }
+  if (!params_.rewinds) {
+    return Fail(wire::kOffsetOutOfRange, absl::StrCat("the records from offset ", replaced.value(),
+                                                      " on were replaced, and the position is ", offset_.value()));
+  }
+  epochs_->OnRewound(params_.partition, epoch_);
+  std::move(done_)(RawRecords{replaced, std::move(data), topic_, common});
 }
 
 // ---- Decoding ------------------------------------------------------------------------------------------
@@ -272,6 +311,16 @@ absl::Status DecodeBatch(const wire::Batch& batch, Offset from, FetchedRecords* 
   return CorruptBatchError(batch);
 }
 
+void AdvanceBehind(const wire::BatchHeader& batch, FetchedRecords* out, std::vector<EpochSpan>* spans) {
+  const Offset next(batch.next_offset());
+  if (next <= out->next) return;
+  out->leader_epoch = Epoch(batch.partition_leader_epoch);
+  if (spans->size() == 1 || spans->back().epoch != out->leader_epoch) {
+    spans->push_back({out->next, next, out->leader_epoch});
+  }
+  spans->back().end = out->next = next;
+}
+
 }  // namespace
 
 bool IsMissing(const NodeView& view, NodeId self, const TopicPartition& partition) {
@@ -281,13 +330,16 @@ bool IsMissing(const NodeView& view, NodeId self, const TopicPartition& partitio
   return !topic.has_value() || partition.partition >= topic->partition_count;
 }
 
-void FetchPartition(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done) {
-  std::make_shared<PartitionFetch>(std::move(node), std::move(params), std::move(done))->Attempt();
+void FetchPartition(std::shared_ptr<LocalNode> node, std::shared_ptr<ReadEpochs> epochs, FetchParams params,
+                    LocalNode::Done<RawRecords> done) {
+  std::make_shared<PartitionFetch>(std::move(node), std::move(epochs), std::move(params), std::move(done))->Attempt();
 }
 
-absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw) {
+absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw, std::vector<EpochSpan>* spans) {
   FetchedRecords out;
   out.next = raw.from;
+  out.leader_epoch = raw.from_epoch;
+  *spans = {{raw.from, raw.from, raw.from_epoch}};
   out.high_watermark = Offset(raw.data.high_watermark);
   AbortedTransactions aborted(raw.data);
   for (const BufferSlice& slice : raw.data.records) {
@@ -312,7 +364,7 @@ absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw) {
           return status;
         }
       }
-      out.next = std::max(out.next, Offset(batch->header.next_offset()));
+      AdvanceBehind(batch->header, &out, spans);
     }
   }
   return out;

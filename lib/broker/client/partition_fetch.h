@@ -5,16 +5,21 @@
 // timestamp. If it isn't an offset, the fetch first resolves it with a ListOffsets request to the leader. After a
 // transient error, such as a leader election, the fetch is retried until `wait_max` has passed.
 //
+// If the position's leader epoch shows that its records were replaced, the fetch returns no records, and the offset at
+// which the logs diverge as the new position.
+//
 // Any thread may call the functions.
 #ifndef QUORATE_BROKER_CLIENT_PARTITION_FETCH_H_
 #define QUORATE_BROKER_CLIENT_PARTITION_FETCH_H_
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/client/local_node.h"
+#include "broker/client/read_epochs.h"
 #include "quorate/consumer.h"
 #include "wire/messages/fetch.h"
 
@@ -33,6 +38,7 @@ struct FetchParams {
   bool follows_new_topic = true;
   bool offset_only = false;                                // only resolve `from` to an offset; fetch no records
   absl::Duration missing_wait = absl::InfiniteDuration();  // how long to wait for a partition that doesn't exist
+  bool rewinds = true;  // whether a replaced position goes back; otherwise the fetch fails with OFFSET_OUT_OF_RANGE
 };
 
 // An undecoded fetch response. It is cheap to keep, because it refers to the broker's buffers instead of copying the
@@ -41,6 +47,7 @@ struct RawRecords {
   Offset from;  // the requested offset; the first batch may begin before it
   wire::FetchResponse::PartitionData data;
   TopicId topic = {};
+  Epoch from_epoch = kNoLeaderEpoch;
 };
 
 // Returns true if the partition is known not to exist. Always returns false until the node has joined its cluster,
@@ -49,13 +56,15 @@ bool IsMissing(const NodeView& view, NodeId self, const TopicPartition& partitio
 
 // Starts a fetch. `done` runs once, unless the node stops first, and must not block. It may run on any thread, even
 // before FetchPartition returns. If the disk hangs, `done` may run long after `wait_max`.
-void FetchPartition(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done);
+void FetchPartition(std::shared_ptr<LocalNode> node, std::shared_ptr<ReadEpochs> epochs, FetchParams params,
+                    LocalNode::Done<RawRecords> done);
 
 // Verifies and decompresses the batches. Control batches and the records of aborted transactions are left out (K-F5).
 // If the response refers to a file, the function reads from disk. Decoding stops at the first corrupt batch, and the
 // records before that batch are returned. If the very first batch is corrupt, the function fails with kCorruption.
 // A lack of memory for decompression stops the decoding in the same way, but with kOverloaded.
-absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw);
+// `spans` gets the epochs of the positions from `raw.from` up to the result's `next`.
+absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw, std::vector<EpochSpan>* spans);
 
 }  // namespace quorate::client
 

@@ -145,13 +145,13 @@ std::optional<Offset> Prefetcher::Position(const TopicPartition& partition) {
   return found == assigned_.end() ? std::nullopt : OffsetOf(found->second.from);
 }
 
-Positions Prefetcher::KnownPositions(LastPoll last_poll) {
-  Positions positions;
+EpochPositions Prefetcher::KnownPositions(LastPoll last_poll) {
+  EpochPositions positions;
   const MutexLock lock(mutex_);
   for (const auto& [partition, assigned] : assigned_) {
     const bool omits = last_poll == LastPoll::kOmitted && assigned.unhandled.has_value();
-    const std::optional<Offset> offset = omits ? assigned.unhandled : OffsetOf(assigned.from);
-    if (offset.has_value()) positions.emplace_back(partition, *offset);
+    const std::optional<ReadFrom>& from = omits ? assigned.unhandled : assigned.from;
+    if (OffsetOf(from).has_value()) positions.push_back({partition, from->offset(), from->leader_epoch()});
   }
   return positions;
 }
@@ -161,13 +161,13 @@ void Prefetcher::OnPoll() {
   for (auto& [partition, assigned] : assigned_) assigned.unhandled.reset();
 }
 
-void Prefetcher::OnCommit(const Positions& positions) {
+void Prefetcher::OnCommit(const EpochPositions& positions) {
   const MutexLock lock(mutex_);
-  for (const auto& [partition, offset] : positions) {
+  for (const auto& [partition, offset, epoch] : positions) {
     const auto found = assigned_.find(partition);
     if (found == assigned_.end()) continue;
-    std::optional<Offset>& unhandled = found->second.unhandled;
-    if (unhandled.has_value()) unhandled = std::max(*unhandled, offset);
+    std::optional<ReadFrom>& unhandled = found->second.unhandled;
+    if (unhandled.has_value() && offset > unhandled->offset()) unhandled = ReadFrom::At(offset, epoch);
   }
 }
 
@@ -213,15 +213,15 @@ void Prefetcher::StartFetches(bool lookups_only) {
                         absl::StrCat(NameOf(partition), " has no committed offset, and offset_reset is kError")));
         continue;
       }
-      fetches.emplace_back(
-          assigned.generation,
-          FetchParams{partition, *assigned.from, bytes, kPrefetchWait, options_.read_committed, assigned.topic,
-                      options_.offset_reset != OffsetReset::kError, is_lookup, kMissingWait});
+      const bool resets = options_.offset_reset != OffsetReset::kError;
+      fetches.emplace_back(assigned.generation,
+                           FetchParams{partition, *assigned.from, bytes, kPrefetchWait, options_.read_committed,
+                                       assigned.topic, resets, is_lookup, kMissingWait, resets});
     }
   }
   for (auto& [generation, params] : fetches) {
     const TopicPartition partition = params.partition;
-    FetchPartition(node_, std::move(params),
+    FetchPartition(node_, epochs_, std::move(params),
                    [self = shared_from_this(), partition, generation = generation](absl::StatusOr<RawRecords> raw) {
                      self->OnFetched(partition, generation, std::move(raw));
                    });
@@ -239,8 +239,9 @@ void Prefetcher::OnFetched(const TopicPartition& partition, uint64_t generation,
   assigned->awaited = false;
   changed_.NotifyAll();
   if (raw.ok() && DependsOnPresent(assigned->from)) {
-    assigned->from = ReadFrom::At(raw->from);
+    assigned->from = ReadFrom::At(raw->from, raw->from_epoch);
     assigned->topic = raw->topic;
+    epochs_->Note(partition, raw->topic, raw->from, raw->from_epoch);
   } else if (error == wire::kOffsetOutOfRange && options_.offset_reset != OffsetReset::kError) {
     assigned->from = ResetOf(options_.offset_reset);
   } else if (is_transient) {
@@ -308,7 +309,8 @@ void Prefetcher::Decode(const Readable& readable) {
   // `fetching` stays set until the last record is taken.
   const RawRecords raw = **std::exchange(assigned->ready, std::nullopt);
   lock.Unlock();
-  absl::StatusOr<FetchedRecords> records = DecodeRecords(raw);
+  std::vector<EpochSpan> spans;
+  absl::StatusOr<FetchedRecords> records = DecodeRecords(raw, &spans);
   if (records.ok() && records->records.size() > options_.max_poll_records) {
     // Each Poll gets a copy of this list, which has an entry for each compressed batch.
     records->memory = {std::make_shared<const decltype(records->memory)>(std::move(records->memory))};
@@ -321,31 +323,40 @@ void Prefetcher::Decode(const Readable& readable) {
     assigned->ready.emplace(records.status());  // the next Take returns the error
     return;
   }
-  assigned->from = ReadFrom::At(raw.from);
+  assigned->from = ReadFrom::At(raw.from, raw.from_epoch);
   assigned->topic = raw.topic;
-  assigned->decoded = Decoded{*std::move(records), 0, BytesOf(raw)};
+  assigned->decoded = Decoded{*std::move(records), 0, BytesOf(raw), std::move(spans)};
 }
 
-FetchedRecords Prefetcher::Cut(Assigned* assigned, size_t count) {
+FetchedRecords Prefetcher::Cut(const TopicPartition& partition, Assigned* assigned, size_t count) {
   Decoded& decoded = *assigned->decoded;
   std::vector<ConsumerRecord>& records = decoded.fetched.records;
   const auto first = records.begin() + static_cast<ptrdiff_t>(decoded.returned);
   FetchedRecords cut;
-  if (count >= records.size() - decoded.returned) {
+  const bool is_rest = count >= records.size() - decoded.returned;
+  if (is_rest) {
     records.erase(records.begin(), first);
     cut = std::move(decoded.fetched);
-    assigned->decoded.reset();
-    assigned->fetching = false;
   } else {
     const auto end = first + static_cast<ptrdiff_t>(count);
     cut.records.assign(std::make_move_iterator(first), std::make_move_iterator(end));
     cut.next = end->offset;
+    cut.leader_epoch = EpochIn(decoded.spans, cut.next);
     cut.high_watermark = decoded.fetched.high_watermark;
     cut.memory = decoded.fetched.memory;
     decoded.returned += count;
   }
-  if (!cut.records.empty() && !assigned->unhandled.has_value()) assigned->unhandled = cut.records.front().offset;
-  assigned->from = ReadFrom::At(cut.next);
+  if (!cut.records.empty() && !assigned->unhandled.has_value()) {
+    const Offset begin = cut.records.front().offset;
+    assigned->unhandled = ReadFrom::At(begin, EpochIn(decoded.spans, begin));
+  }
+  assigned->from = ReadFrom::At(cut.next, cut.leader_epoch);
+  // Note only what the application gets. It may still commit an offset that the rest of the response has reused.
+  epochs_->Note(partition, assigned->topic, decoded.spans, cut.next);
+  if (is_rest) {
+    assigned->decoded.reset();
+    assigned->fetching = false;
+  }
   return cut;
 }
 
@@ -361,7 +372,7 @@ absl::StatusOr<Consumer::Polled> Prefetcher::Take(absl::Duration wait) {
     Assigned* const assigned = FindLocked(each.partition, each.generation);
     if (assigned == nullptr) continue;
     if (room > 0 && assigned->decoded.has_value()) {
-      FetchedRecords cut = Cut(assigned, room);
+      FetchedRecords cut = Cut(each.partition, assigned, room);
       room -= cut.records.size();
       if (!cut.records.empty()) polled.emplace_back(each.partition, std::move(cut));
       changed_.NotifyAll();

@@ -42,8 +42,8 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   // application calls Seek().
   using Starts = std::vector<std::pair<TopicPartition, std::optional<ReadFrom>>>;
 
-  Prefetcher(std::shared_ptr<LocalNode> node, ConsumerOptions options)
-      : node_(std::move(node)), options_(std::move(options)) {}
+  Prefetcher(std::shared_ptr<LocalNode> node, ConsumerOptions options, std::shared_ptr<ReadEpochs> epochs)
+      : node_(std::move(node)), options_(std::move(options)), epochs_(std::move(epochs)) {}
 
   // Replaces the assignment. It sends no request, so the caller may hold a lock. Call LookUpPositions afterwards.
   void Assign(const Starts& starts);
@@ -57,11 +57,11 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   std::vector<TopicPartition> Assignment();
   std::optional<Offset> Position(const TopicPartition& partition);
   // Returns the positions of those partitions whose position is already resolved to an offset.
-  Positions KnownPositions(LastPoll last_poll);
+  EpochPositions KnownPositions(LastPoll last_poll);
   // The application polls again, so it has handled all records that Take has returned.
   void OnPoll();
   // The application has handled the records before `positions`, because it commits them.
-  void OnCommit(const Positions& positions);
+  void OnCommit(const EpochPositions& positions);
   // Returns the ids of the topics that the positions refer to.
   TopicIds Topics();
 
@@ -78,6 +78,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
     FetchedRecords fetched;
     size_t returned = 0;  // the number of records at the front that Take has moved out
     size_t bytes = 0;     // before decompression
+    std::vector<EpochSpan> spans = {};
   };
   struct Assigned {
     std::optional<ReadFrom> from;  // the position of the next record that Take returns
@@ -88,7 +89,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
     bool awaited = false;                             // LookUpPositions is waiting for this partition's offset
     std::optional<absl::StatusOr<RawRecords>> ready;  // the fetch's response or error, until Take returns it
     std::optional<Decoded> decoded;
-    std::optional<Offset> unhandled;  // where the records of the last Poll begin, if it returned any
+    std::optional<ReadFrom> unhandled;  // where the records of the last Poll begin, if it returned any
     Instant backoff_until;
 
     [[nodiscard]] bool has_records() const { return decoded.has_value() || (ready.has_value() && ready->ok()); }
@@ -109,10 +110,11 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   // Turns the partition's ready response, if it has one, into Assigned::decoded.
   void Decode(const Readable& readable) QUORATE_EXCLUDES(mutex_);
   // Moves at most `count` decoded records out, and advances the position behind them.
-  static FetchedRecords Cut(Assigned* assigned, size_t count);
+  FetchedRecords Cut(const TopicPartition& partition, Assigned* assigned, size_t count);
 
   const std::shared_ptr<LocalNode> node_;
   const ConsumerOptions options_;
+  const std::shared_ptr<ReadEpochs> epochs_;
 
   Mutex mutex_;
   CondVar changed_;

@@ -21,6 +21,7 @@
 #include "broker/client/batch_sender.h"
 #include "broker/client/local_node.h"
 #include "broker/client/transaction_manager.h"
+#include "broker/client/unreported_failure.h"
 #include "cluster/client/errors.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -36,7 +37,7 @@ constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(10);
 // Each record uses this many bytes of buffer_bytes in addition to its content. They cover the record's encoding
 // overhead, its callback and other bookkeeping.
 constexpr size_t kRecordOverhead = 96;
-// While SendOrWait is blocked, it checks at this interval whether the buffer has space or the producer has been closed.
+// While a sender is blocked, it checks at this interval whether the buffer has space or the producer has been closed.
 constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
 // Send() queues an error callback for each record that it refuses. If this many error callbacks are already queued,
 // Send() first waits for up to kRefusalDelay. The wait limits the memory that the callbacks use.
@@ -123,10 +124,10 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
         sender_(std::make_shared<BatchSender>(node_, options, callbacks_)),
         transactions_(options.transactional_id.empty()
                           ? nullptr
-                          : std::make_shared<TransactionManager>(node_, options, sender_, callbacks_)),
+                          : std::make_shared<TransactionManager>(node_, options, sender_, callbacks_, unreported_)),
         full_(MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                         absl::StrCat("the buffer is full (buffer_bytes is ", options.buffer_bytes,
-                                     "): use SendOrWait, or wait for callbacks"))),
+                                     "): records are sent faster than they complete"))),
         random_(node_->DrawSeed()) {}
 
   void Send(const ProducerRecord& record, Producer::Done done);
@@ -172,7 +173,12 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
     bool checks_held = false;           // RetryHeld is scheduled
   };
 
-  absl::Status AdmitLocked(const ProducerRecord& record, size_t bytes) QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] absl::Status CheckRecordLocked(const ProducerRecord& record, size_t bytes) const
+      QUORATE_REQUIRES(mutex_);
+  // The last step that may refuse a record. Unless it does, it charges the buffer, and `*done` is then never null.
+  absl::Status AdmitLocked(size_t bytes, Producer::Done* done) QUORATE_REQUIRES(mutex_);
+  // Repeats TrySend while the buffer is full.
+  absl::Status AwaitRoom(const ProducerRecord& record, Producer::Done* done, absl::Duration timeout);
   int32_t ChooseLocked(const MetadataImage& image, const TopicInfo& info, Topic* state,
                        std::optional<int32_t> partition, std::optional<absl::string_view> key, size_t bytes)
       QUORATE_REQUIRES(mutex_);
@@ -192,6 +198,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
 
   const std::shared_ptr<LocalNode> node_;
   const ProducerOptions options_;
+  const std::shared_ptr<UnreportedFailure> unreported_ = std::make_shared<UnreportedFailure>();
   const std::shared_ptr<CallbackQueue<Delivery>> callbacks_;
   const std::shared_ptr<BatchSender> sender_;
   const std::shared_ptr<TransactionManager> transactions_;  // null without a transactional id
@@ -206,7 +213,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   Xoshiro random_ QUORATE_GUARDED_BY(mutex_);
 };
 
-absl::Status ProducerCore::AdmitLocked(const ProducerRecord& record, size_t bytes) {
+absl::Status ProducerCore::CheckRecordLocked(const ProducerRecord& record, size_t bytes) const {
   if (!closed_.ok()) return closed_;
   if (record.partition.value_or(0) < 0) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
@@ -216,15 +223,34 @@ absl::Status ProducerCore::AdmitLocked(const ProducerRecord& record, size_t byte
     return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
                      absl::StrCat("the record takes ", bytes, " bytes, and buffer_bytes is ", options_.buffer_bytes));
   }
-  if (!sender_->budget().Fits(bytes)) return full_;
+  return sender_->budget().Fits(bytes) ? absl::OkStatus() : full_;
+}
+
+absl::Status ProducerCore::AdmitLocked(size_t bytes, Producer::Done* done) {
+  const bool is_null = *done == nullptr;
+  // A plain pointer is enough, because the producer runs all callbacks before its end.
+  if (is_null) {
+    *done = [unreported = unreported_.get()](const absl::StatusOr<RecordPosition>& result) {
+      unreported->Note(result.status());
+    };
+  }
+  if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done); !refused.ok()) {
+    if (is_null) *done = nullptr;
+    return refused;
+  }
   sender_->budget().Charge(bytes);
   return absl::OkStatus();
 }
 
 void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
   absl::Status refused = TrySend(record, &done);
-  if (!refused.ok() && transactions_ != nullptr) transactions_->OnRecordLost(refused);
-  if (refused.ok() || done == nullptr) return;
+  if (refused == full_ && node_->MayBlock() && !IsInCallback()) {
+    refused = AwaitRoom(record, &done, options_.delivery_timeout);
+  }
+  if (refused.ok()) return;
+  if (done == nullptr) unreported_->Note(refused);
+  if (transactions_ != nullptr) transactions_->OnRecordLost(refused);
+  if (done == nullptr) return;
   // If many error callbacks are queued, slow the caller down. Wait only briefly, because the caller may hold a lock
   // that a callback needs.
   if (!refusals_.Fits(1) && node_->MayBlock() && !IsInCallback()) refusals_.AwaitSpace(1, kRefusalDelay);
@@ -235,6 +261,11 @@ void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
 absl::Status ProducerCore::SendOrWait(const ProducerRecord& record, Producer::Done* done, absl::Duration timeout) {
   absl::Status status = TrySend(record, done);
   if (status.ok() || status != full_ || timeout <= absl::ZeroDuration() || IsInCallback()) return status;
+  return AwaitRoom(record, done, timeout);
+}
+
+absl::Status ProducerCore::AwaitRoom(const ProducerRecord& record, Producer::Done* done, absl::Duration timeout) {
+  absl::Status status = full_;
   const Instant until = SystemClock()->Now() + std::min(timeout, absl::Hours(24));
   for (Instant now = SystemClock()->Now(); status == full_ && now < until; now = SystemClock()->Now()) {
     sender_->budget().AwaitSpace(ChargeOf(record), std::min(until - now, kSpaceCheckInterval));
@@ -248,12 +279,7 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
   Turn turn;
   {
     const MutexLock lock(mutex_);  // Close waits for this lock, so the node's clock() and image() stay valid
-    if (absl::Status refused = AdmitLocked(record, bytes); !refused.ok()) return refused;
-    if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done);
-        !refused.ok()) {
-      sender_->budget().Release(bytes);
-      return refused;
-    }
+    if (absl::Status refused = CheckRecordLocked(record, bytes); !refused.ok()) return refused;
     const int64_t timestamp = MillisOf(record.timestamp.has_value() ? *record.timestamp : node_->clock().WallNow());
     const auto deadline = [this] { return node_->clock().Now() + options_.delivery_timeout; };
     auto known = topics_.find(record.topic);
@@ -266,6 +292,7 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
       if (state.info.has_value()) state.info->name = known->first;  // point to the map's key, which outlives `image`
     }
     if (state.is_of_application) return NoRecordsIn(record.topic);
+    if (absl::Status refused = AdmitLocked(bytes, done); !refused.ok()) return refused;
     const std::optional<TopicInfo>& info = state.info;
     // To keep the order, a record queues behind any held records that may go to the same partition.
     const int32_t partition = info.has_value() && !state.held.contains(kWholeTopic)
@@ -470,6 +497,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
                      "Flush must not be called from a callback, because it would deadlock");
   }
   const Instant until = SystemClock()->Now() + std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24));
+  const uint64_t begun = unreported_->BeginFlush();
   const auto timed_out = [timeout] {
     return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
                      absl::StrCat("records are still in flight after ", absl::FormatDuration(timeout)));
@@ -488,7 +516,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
   HoldUntilFlushed(token);
   token.reset();
   const std::future_status waited = future.wait_for(absl::ToChronoNanoseconds(until - SystemClock()->Now()));
-  if (waited == std::future_status::ready) return absl::OkStatus();
+  if (waited == std::future_status::ready) return unreported_->EndFlush(begun);
   abandoned_->Charge(1);
   flushed->charged_to = abandoned_;
   return timed_out();
@@ -510,11 +538,16 @@ void ProducerCore::Close(const absl::Status& cause) {
 }
 
 TransactionManager* ProducerCore::TransactionsFor(Producer::TransactionDone* done) {
-  if (transactions_ != nullptr || *done == nullptr) return transactions_.get();
+  if (transactions_ != nullptr) return transactions_.get();
+  absl::Status refused = MakeError(Reason::kRefused, Outcome::kNotApplied, "the producer has no transactional_id");
+  if (*done == nullptr) {
+    unreported_->Note(refused);
+    return nullptr;
+  }
   callbacks_->Add({[done = std::move(*done)](const absl::StatusOr<RecordPosition>& result) mutable {
                      std::move(done)(result.status());
                    },
-                   MakeError(Reason::kRefused, Outcome::kNotApplied, "the producer has no transactional_id")});
+                   std::move(refused)});
   return nullptr;
 }
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/restated.h"
 #include "base/retry.h"
+#include "broker/client/read_epochs.h"
 #include "cluster/client/errors.h"
 #include "quorate/status.h"
 
@@ -87,7 +88,7 @@ absl::Status TransactionManager::CheckStateLocked(State expected) const {
 }
 
 void TransactionManager::Report(Producer::TransactionDone done, absl::Status status) {
-  if (done == nullptr) return;
+  if (done == nullptr) return unreported_->Note(status);
   callbacks_->Push({[done = std::move(done), status = std::move(status)](
                         const absl::StatusOr<RecordPosition>&) mutable { std::move(done)(std::move(status)); },
                     RecordPosition()});
@@ -120,7 +121,8 @@ void TransactionManager::Close(const absl::Status& cause) {
   const MutexLock lock(mutex_);
   closed_ = cause;
   stop_token_.reset();
-  Report(std::exchange(done_, nullptr), Restated(cause, Outcome::kUnknown));
+  const bool is_pending = state_ == State::kBeginning || state_ == State::kEnding;
+  if (is_pending) Report(std::exchange(done_, nullptr), Restated(cause, Outcome::kUnknown));
 }
 
 void TransactionManager::TakeProducer(int64_t id, int16_t epoch) {
@@ -211,11 +213,13 @@ void TransactionManager::CommitOffsets() {
     has_writes_ = has_writes_ || !offsets_.positions.empty();
     request = {options_.transactional_id,  offsets_.group_id,         producer_id_, epoch_,
                offsets_.member.generation, offsets_.member.member_id, std::nullopt, {}};
+    const auto* epochs = static_cast<const ReadEpochs*>(offsets_.member.read_epochs.get());
     for (const auto& [partition, offset] : offsets_.positions) {
+      const Epoch epoch = epochs == nullptr ? kNoLeaderEpoch : epochs->Find(*view->image, partition, offset);
       const std::optional<TopicInfo> topic = view->image->FindTopic(partition.topic);
       request.topics.push_back({partition.topic,
                                 topic.has_value() ? topic->id.value() : Uuid(),
-                                {{partition.partition, offset.value(), -1, ""}}});
+                                {{partition.partition, offset.value(), epoch.value(), ""}}});
     }
   }
   if (request.topics.empty()) return SendEndTxn();
@@ -234,6 +238,7 @@ void TransactionManager::SendEndTxn() {
   const absl::Status failed = commits_ && !failure_.ok()
                                   ? Restated(failure_, Outcome::kNotApplied, "the transaction is aborted: ")
                                   : absl::OkStatus();
+  if (!failed.ok() && done_ != nullptr) unreported_->Forget(failure_);
   wire::EndTxnRequest request{options_.transactional_id, producer_id_, epoch_, commits_ && failed.ok()};
   const bool has_writes = has_writes_;
   needs_init_ = has_writes;

@@ -21,17 +21,19 @@
 #include "base/mutex.h"
 #include "base/retry.h"
 #include "broker/client/batch_sender.h"
+#include "broker/client/unreported_failure.h"
 
 namespace quorate::client {
 
 class TransactionManager : public std::enable_shared_from_this<TransactionManager> {
  public:
   TransactionManager(std::shared_ptr<LocalNode> node, ProducerOptions options, std::shared_ptr<BatchSender> sender,
-                     std::shared_ptr<CallbackQueue<Delivery>> callbacks)
+                     std::shared_ptr<CallbackQueue<Delivery>> callbacks, std::shared_ptr<UnreportedFailure> unreported)
       : node_(std::move(node)),
         options_(std::move(options)),
         sender_(std::move(sender)),
-        callbacks_(std::move(callbacks)) {}
+        callbacks_(std::move(callbacks)),
+        unreported_(std::move(unreported)) {}
 
   void Begin(Producer::TransactionDone done) QUORATE_EXCLUDES(mutex_);
   void End(bool commit, TransactionOffsets offsets, Producer::TransactionDone done) QUORATE_EXCLUDES(mutex_);
@@ -75,6 +77,7 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
   const ProducerOptions options_;
   const std::shared_ptr<BatchSender> sender_;
   const std::shared_ptr<CallbackQueue<Delivery>> callbacks_;
+  const std::shared_ptr<UnreportedFailure> unreported_;
 
   Mutex mutex_;
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);
