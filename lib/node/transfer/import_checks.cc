@@ -109,18 +109,20 @@ void ImportChecks::WarnOfRetention(const journal::CopiedLog& copy) {
   log.end = copy.end;
   for (journal::LogSegment& segment : log.segments) {
     if (segment.max_timestamp_offset == kNoOffset) segment.max_timestamp = -1;  // it ages from the import on
+    segment.appended.wall_ms = 0;  // finds the records that only the import keeps young
   }
   journal::RetentionLimits limits;
   if (settings_.retention_ms >= 0) limits.age = absl::Milliseconds(settings_.retention_ms);
   if (settings_.retention_bytes >= 0) limits.bytes = static_cast<uint64_t>(settings_.retention_bytes);
-  const Offset kept = journal::StartAfterRetention(log, limits, log.end, absl::ToUnixMillis(SystemClock()->WallNow()));
+  const int64_t now_ms = absl::ToUnixMillis(SystemClock()->WallNow());
+  const Offset kept = journal::StartAfterRetention(log, limits, log.end, now_ms, Instant());
   if (kept > copy.start) {
     warnings_.push_back(
         absl::StrCat("retention will delete the offsets ", copy.start.value(), " to ", kept.value(), " of ",
-                     replica_.name, " at its first check, because the topic has retention.ms=", settings_.retention_ms,
-                     " and retention.bytes=", settings_.retention_bytes,
-                     ". To keep them, start the brokers with a long log.retention.check.interval.ms, and give "
-                     "the topic Kafka's settings with quorate configs"));
+                     replica_.name, ", because the topic has retention.ms=", settings_.retention_ms,
+                     ", counted from now, and retention.bytes=", settings_.retention_bytes,
+                     ", which applies at the first check. To keep them, start the brokers with a long "
+                     "log.retention.check.interval.ms, and give the topic Kafka's settings with quorate configs"));
   }
   const auto cleaned = journal::ReadKafkaCheckpoint(node_.files(), job_.directory, journal::kKafkaCleanerName);
   if (!settings_.cleanup_compact && cleaned.ok() && cleaned->offset != kNoOffset) {
