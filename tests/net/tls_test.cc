@@ -413,6 +413,35 @@ TEST_CASE("New connections use a replaced key store, and an invalid one leaves t
 }
 
 // This check applies only to a listener that requires client certificates or that connects the cluster's nodes.
+TEST_CASE("Removing an authority closes the connections of its certificates, and no others", "[net]") {
+  const TestAuthority kept;
+  const TestAuthority removed("removed");
+  const auto options_of = [&](const TlsCertificate& own, const std::string& trust_pem) {
+    TlsOptions options;
+    options.key_pem = own.key_pem;
+    options.certificate_pem = own.certificate_pem;
+    options.trust_pem = trust_pem;
+    return options;
+  };
+  const std::string kept_pem = kept.own().certificate_pem;
+  TlsOptions server = options_of(kept.Issue({"node", {"127.0.0.1"}}), kept_pem + removed.own().certificate_pem);
+  server.client_auth = TlsClientAuth::kRequested;
+  TlsPort port(server);
+  const auto alice = port.Open(port.DialAs(options_of(kept.Issue({"alice"}), kept_pem)).connection);
+  const auto former = port.Open(port.DialAs(options_of(removed.Issue({"former"}), kept_pem)).connection);
+  const auto anonymous = port.Open(port.DialAs(kept.Client()).connection);
+  REQUIRE(alice->Await(0) == "User:CN=alice");
+  REQUIRE(former->Await(0) == "User:CN=former");
+  REQUIRE(anonymous->Await(0) == "User:ANONYMOUS");
+
+  server.trust_pem = kept_pem;
+  REQUIRE(port.context->Reload(server) == absl::OkStatus());
+  for (const auto& end : {alice, former, anonymous}) end->stream->Send({InMemory(Framed("again"))});
+  CHECK(alice->Await(1) == "again");
+  CHECK(anonymous->Await(1) == "again");
+  CHECK_THAT(former->Await(1), !Contains("again") && !Contains("timed out"));
+}
+
 TEST_CASE("A reload is refused if the new trust store would reject the listener's own certificate", "[net]") {
   const TlsClientAuth client_auth = GENERATE(TlsClientAuth::kNone, TlsClientAuth::kRequested, TlsClientAuth::kRequired);
   const TestAuthority authority;
