@@ -203,19 +203,20 @@ KafkaVariables ReadKafkaVariables(const Environment& written) {
   return variables;
 }
 
-absl::Status AddImageDefaults(std::map<std::string, std::string>* properties) {
+absl::Status AddImageDefaults(std::map<std::string, std::string>* properties, bool is_in_image) {
   std::map<std::string, std::string>& set = *properties;
   // quorate doesn't support ZooKeeper. Add no defaults to a ZooKeeper configuration, so that the configuration parser
   // refuses it and tells the user what to change.
   if (set.contains("zookeeper.connect") && !set.contains("process.roles")) return absl::OkStatus();
-  if (!set.contains("log.dir") && !set.contains("metadata.log.dir")) set.emplace("log.dirs", "/tmp/kafka-logs");
   // Kafka accepts a sole voter at 0.0.0.0, where a connection reaches this machine.
   if (const auto voters = set.find("controller.quorum.voters");
       voters != set.end() && !absl::StrContains(voters->second, ',')) {
     absl::StrReplaceAll({{"@0.0.0.0:", "@localhost:"}}, &voters->second);
   }
+  const auto advertised = set.find("advertised.listeners");
+  const std::string outside = advertised == set.end() ? "PLAINTEXT://localhost:9092" : advertised->second;
   if (set.contains("process.roles")) {
-    const auto advertised = set.find("advertised.listeners");
+    if (!is_in_image) set.emplace("listeners", outside);
     if (advertised != set.end()) set.emplace("listeners", ListenersFor(advertised->second));
     return absl::OkStatus();
   }
@@ -229,7 +230,7 @@ absl::Status AddImageDefaults(std::map<std::string, std::string>* properties) {
         "KAFKA_CONTROLLER_LISTENER_NAMES");
   }
   set.emplace("process.roles", "broker,controller");
-  const bool has_default_listener = set.emplace("listeners", "PLAINTEXT://:9092").second;
+  const bool has_default_listener = set.emplace("listeners", is_in_image ? "PLAINTEXT://:9092" : outside).second;
   if (set.emplace("controller.listener.names", "CONTROLLER").second || has_default_listener) {
     if (absl::Status added = AddOwnControllerListener(set); !added.ok()) return added;
   }

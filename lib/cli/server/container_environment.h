@@ -45,7 +45,9 @@ KafkaVariables ReadKafkaVariables(const Environment& written);
 
 // Adds the container image's defaults for a node that names no configuration file. If process.roles isn't set, the
 // defaults configure a single-node cluster. Fails if that node lacks a controller listener, and none can be added.
-absl::Status AddImageDefaults(std::map<std::string, std::string>* properties);
+// Outside the image no container shields the ports, so the node listens only where it is advertised, by default on
+// loopback. log.dirs has no default here: in the image, ContainerMounts chooses it.
+absl::Status AddImageDefaults(std::map<std::string, std::string>* properties, bool is_in_image = true);
 
 // If CLUSTER_ID isn't set, the container image formats a new directory with this cluster id.
 inline constexpr char kImageClusterId[] = "5L6g3nShT-eMCtK--X86sw";
