@@ -239,6 +239,27 @@ class Checker {
       }
     }
     for (OptionProblem& problem : CheckListenerSecurity(options_)) problems_.push_back(std::move(problem));
+    CheckDefaultProtocols();
+  }
+
+  // A controller listener serves admin requests too, so its default protocol would be a way around the broker's logins.
+  void CheckDefaultProtocols() {
+    const std::vector<Endpoint> of_broker = BrokerListeners();
+    const auto has_logins = [this](const Endpoint& port) {
+      return options_.security.Of(port.listener).sasl.has_value();
+    };
+    if (!options_.security_protocols.empty() || of_broker.empty() || !std::ranges::all_of(of_broker, has_logins))
+      return;
+    for (const std::string& name : options_.controller_listener_names) {
+      SecurityProtocol by_name;
+      if (FindListener(options_.listeners, name) == nullptr || ParseProtocol(name, &by_name) ||
+          options_.security.Of(name).protocol() != SecurityProtocol::kPlaintext) {
+        continue;
+      }
+      Problem("listener.security.protocol.map", {"listeners", "controller.listener.names"},
+              "must name the protocol of each listener, because the broker demands logins, and ", name,
+              " would let anybody in. To leave it open, write ", name, ":PLAINTEXT");
+    }
   }
 
   void CheckInterBroker() {
