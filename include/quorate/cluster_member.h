@@ -131,7 +131,8 @@ struct ClusterMemberOptions {
 
   // How long Open waits for the controllers to give a worker its id.
   absl::Duration join_timeout = absl::Minutes(1);
-  // Changes the node's other options, such as timeouts, SASL and the authorizer, once Open has derived them.
+  // Changes the node's other options, such as timeouts, SASL and the authorizer, once Open has derived them. If it
+  // gives one listener logins, Open fails while the other is open and `security_protocols` doesn't name it.
   std::function<void(NodeOptions& options)> configure = {};
   // Changes the budgets and timeouts that this instance's replicas of topics with state machines share.
   std::function<void(QuorumHostOptions& options)> configure_host = {};

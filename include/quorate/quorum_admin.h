@@ -40,8 +40,8 @@ struct QuorumAdminOptions {
   std::unique_ptr<RpcClient> rpc = {};  // null: the TCP protocol, or gRPC where that is declined; no TLS
   // Decides whether a call is allowed. If the function returns false, the call fails with CLUSTER_AUTHORIZATION_FAILED.
   // The function must accept calls from the quorum's members, because a forwarded call carries the principal of the
-  // forwarding member. The function is called from several threads and must not block. If it is null, every call is
-  // allowed.
+  // forwarding member. The function is called from several threads and must not block. If it is null, every call that
+  // the listener's TlsOptions::client_auth admits is allowed.
   std::function<bool(const RpcRequest& call)> authorize = {};
 };
 

@@ -73,10 +73,10 @@ struct QuorumMemberOptions {
   std::shared_ptr<LogSink> log_sink = {};                // used by every component whose options set no log sink
   // Like `attach`, but can add only RPC methods. With OpenTcp, use this callback instead of `attach`.
   std::function<absl::Status(QuorumNode* node, RpcServer* server)> attach_rpc = {};
-  // TLS for the port and for connections to other members. If `tls->client_auth` is kNone, every client has the
-  // principal User:ANONYMOUS.
+  // TLS for the port and for connections to other members. Joining and administering then need a certificate that the
+  // trust store accepts, so name one. See TlsClientAuth for other clients.
   std::optional<TlsOptions> tls = {};
-  PeerAuthorizer authorize_peer = {};  // if null, every peer that reaches the port is allowed
+  PeerAuthorizer authorize_peer = {};  // if null, every peer that `tls` admits is allowed
 
   // The safe start: set all three of the following fields, and leave `format_if_empty` and `quorum.initial_voters`
   // unset. Open then formats an empty directory, and refuses one of another cluster (kWrongCluster) or member
@@ -106,8 +106,8 @@ struct QuorumMemberOptions {
   std::function<absl::Status(absl::string_view record)> validate = {};
   std::function<absl::StatusOr<std::string>()> digest = {};
 
-  // Decides on peers, remote clients and admin commands. It needs `tls` with client_auth. Null: whoever `tls` admits
-  // may do everything.
+  // Decides on peers, remote clients and admin commands. It needs `tls`. Null: a caller with a certificate may do
+  // everything.
   MemberAuthorizer authorize = {};
   std::optional<RemoteClients> clients = {};  // serves ProposalClient on the port, and with Open also proposals.proto
   MemberService::Factory admin = {};          // AdminCommands(); not with OpenTcp
@@ -120,8 +120,8 @@ struct QuorumMemberOptions {
   // The application's own transport between the members. The port then opens only for `clients`, `admin` or `attach`.
   std::function<absl::StatusOr<std::unique_ptr<Transport>>(const MemberTransportOptions&)> make_transport = {};
 
-  // The operation on which `authorize` decides before a method of `attach_rpc` runs, by the method's name. A method
-  // that isn't listed serves whomever `tls` admits. Open fails if `attach_rpc` doesn't add a listed method.
+  // The operation on which `authorize` decides before a method of `attach` or `attach_rpc` runs, by the method's name.
+  // One that isn't listed counts as kAdminister. Open fails if a listed method isn't added.
   std::map<std::string, MemberAccess::Operation> rpc_operations = {};
 
   // Work that only the leader does (quorate/leader_context.h). It runs on a thread of its own, once for each epoch in

@@ -7,7 +7,6 @@
 //   tls.certificate_file = "node.crt";
 //   tls.key_file = "node.key";
 //   tls.trust_store_file = "ca.crt";
-//   tls.client_auth = quorate::TlsClientAuth::kRequired;
 //
 // The key and certificate files are read again when they change, and new connections use the new contents. The
 // functions are thread-safe. They are in the library quorate::net, unless a function's comment names another library.
@@ -32,7 +31,14 @@ class TlsContext;
 namespace quorate {
 
 // Whether a listener asks clients for a certificate. A client without a certificate has the principal User:ANONYMOUS.
-enum class TlsClientAuth : uint8_t { kNone, kRequested, kRequired };
+enum class TlsClientAuth : uint8_t {
+  kNone,       // every client is anonymous, and may also join and administer
+  kRequested,  // a certificate is optional, but the trust store must accept it
+  kRequired,
+  // Joining and administering need a login, or a certificate that a named trust store accepts. Any other client is
+  // anonymous, and may read, write and describe. For HTTPS, and for a Node's listeners as in Kafka, it means kNone.
+  kUnset,
+};
 
 struct TlsOptions {
   // ---- Your own key and certificate chain. A listener must have them. Set a key store, PEM files or PEM text. ----
@@ -48,13 +54,13 @@ struct TlsOptions {
   // ssl.key.password: decrypts an encrypted key. If key_password is empty, key_store_password is used.
   std::string key_password = {};
 
-  // ---- The trusted certificate authorities. The default is the system's authorities. ----
+  // ---- The trusted certificate authorities. The default is the system's, which admit no member. ----
   // ssl.truststore.location, ssl.truststore.password: PEM, PKCS12, JKS, or a directory of PEM files.
   std::string trust_store_file = {};
   std::string trust_store_password = {};
   std::string trust_pem = {};  // ssl.truststore.certificates
 
-  TlsClientAuth client_auth = TlsClientAuth::kNone;  // ssl.client.auth
+  TlsClientAuth client_auth = TlsClientAuth::kUnset;  // ssl.client.auth
   // ssl.principal.mapping.rules: "RULE:^CN=([^,]*).*$/$1/L,DEFAULT". Without rules, the principal is "User:" followed
   // by the certificate's subject.
   std::string principal_mapping_rules = {};

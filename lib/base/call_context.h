@@ -38,6 +38,8 @@ struct CallContext {
   // a request. A network client can't set this flag.
   bool as_node = false;
   bool on_controller_listener = false;
+  // True if the client is anonymous, on a listener where it may then neither act as a node nor administer.
+  bool is_restricted = false;
   // True if the client is too old to understand THROTTLING_QUOTA_EXCEEDED. If such a client exceeds its controller
   // mutation quota, the request waits instead of failing.
   bool waits_for_quota = false;

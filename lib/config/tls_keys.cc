@@ -110,7 +110,7 @@ absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsO
 // Every listener reads listener.name.NAME.ssl.client.auth. If that key isn't set, only a listener with the protocol SSL
 // falls back to the unprefixed key ssl.client.auth.
 TlsOptions ReadListenerTls(PropertiesReader& reader, const std::string& listener, bool gives_principal) {
-  TlsOptions options;
+  TlsOptions options{.client_auth = TlsClientAuth::kNone};
   const auto read = [&](absl::string_view key, bool inherits) {
     const Property* const plain = inherits ? reader.Use(std::string(key)) : nullptr;
     const Property* const own = reader.Use(ListenerKey(listener, key));

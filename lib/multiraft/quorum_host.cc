@@ -255,7 +255,8 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   TcpListenerOptions port = std::move(options.listener);
   if (port.log_sink == nullptr) port.log_sink = options.log_sink;
   if (options.tls.has_value()) port.tls = std::move(options.tls);
-  service::ShareKeys(&port);
+  status = service::SecurePort(&port, parts.members.size() > 1, options.authorize_peer != nullptr);
+  if (!status.ok()) return status;
   const Endpoint own = std::ranges::find(parts.members, ReplicaKey{options.id}, &Voter::key)->endpoints.front();
   service::CompleteBind(own, &port.bind);
   const std::optional<HealthProblem> misplaced = service::FindListenProblem(port.bind, options.id, parts.members);

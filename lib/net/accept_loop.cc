@@ -405,9 +405,12 @@ bool AcceptLoop::Dispatch(Pending* pending) {
   return Refuse(pending, "unknown_protocol", "");
 }
 
-Connection AcceptLoop::TakeConnection(Pending* pending) {
+Connection AcceptLoop::TakeConnection(Pending* pending) const {
   Connection connection{.fd = pending->fd, .first_bytes = std::move(pending->bytes), .peer = std::move(pending->peer)};
-  if (pending->tls != nullptr) connection.principal = pending->tls->principal();
+  if (pending->tls != nullptr) {
+    connection.principal = pending->tls->principal();
+    connection.is_restricted = options_.tls->restricts_anonymous() && connection.principal == kAnonymousPrincipal;
+  }
   connection.tls = std::move(pending->tls);
   return connection;
 }

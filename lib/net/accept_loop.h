@@ -184,7 +184,7 @@ class AcceptLoop {
   bool HandOverKafka(Pending* pending);
   // `response` is the refusal in the client's protocol. If it is empty, nothing is sent.
   bool Refuse(Pending* pending, absl::string_view why, absl::string_view response, LogLevel level = LogLevel::kWarning);
-  static Connection TakeConnection(Pending* pending);
+  Connection TakeConnection(Pending* pending) const;
   void Close(Pending* pending);
   void Tick(Instant now);
   [[nodiscard]] std::optional<HealthProblem> Problem(Instant now) const;

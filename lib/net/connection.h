@@ -28,6 +28,7 @@ struct Connection {
   std::string principal = kAnonymousPrincipal;
   // Set if an incoming connection is beyond the clients' limits. Its handler serves nothing without a claim to stay.
   std::shared_ptr<OverflowSlot> overflow = {};
+  bool is_restricted = false;  // the client is anonymous, and TlsContext::restricts_anonymous
 };
 
 }  // namespace quorate::net

@@ -13,6 +13,8 @@
 #include "net/own_keys.h"
 #include "net/principal_mapper.h"
 #include "net/resolver.h"
+#include "net/tls_context.h"
+#include "quorate/status.h"
 
 namespace quorate::net {
 namespace {
@@ -44,6 +46,20 @@ bool ExpiresSoon(absl::Time not_before, absl::Time not_after, absl::Time now) {
   return not_after - now <= std::min(absl::Hours(24 * 14), (not_after - not_before) / 5);
 }
 
+absl::Status CheckTrustOfMembers(const TlsOptions& options, bool has_peers, bool has_authorizer) {
+  if (NamesTrustStore(options) || options.client_auth == TlsClientAuth::kNone) return absl::OkStatus();
+  if (options.client_auth == TlsClientAuth::kUnset ? !has_peers : has_authorizer) return absl::OkStatus();
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                   "tls names no trust store, and anybody can get a certificate from the system's authorities: set "
+                   "trust_store_file or trust_pem to the authority of the members' certificates");
+}
+
+std::optional<TlsOptions> ForOwnTransport(std::optional<TlsOptions> options) {
+  if (options.has_value() && options->client_auth == TlsClientAuth::kUnset)
+    options->client_auth = NamesTrustStore(*options) ? TlsClientAuth::kRequested : TlsClientAuth::kNone;
+  return options;
+}
+
 absl::Status CheckMemberCertificate(const TlsOptions& options, bool dials) {
   return JudgeAsPeers(options, dials, "").accepted;
 }
@@ -68,7 +84,7 @@ PeersVerdict JudgeAsPeers(const TlsOptions& options, bool dials, const std::stri
   absl::Status status = check(*own.server.front(), X509_PURPOSE_SSL_SERVER);
   std::string principal;
   if (dials && options.client_auth != TlsClientAuth::kNone) {
-    status.Update(check(*own.client, X509_PURPOSE_SSL_CLIENT));
+    if (ChecksClientPurpose(options.client_auth)) status.Update(check(*own.client, X509_PURPOSE_SSL_CLIENT));
     if (const auto mapper = PrincipalMapper::Parse(options.principal_mapping_rules); mapper.ok()) {
       if (const auto name = (*mapper)->Map(SubjectOf(own.client->certificate()))) principal = "User:" + *name;
     }

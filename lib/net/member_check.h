@@ -5,6 +5,7 @@
 #ifndef QUORATE_NET_MEMBER_CHECK_H_
 #define QUORATE_NET_MEMBER_CHECK_H_
 
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -25,6 +26,13 @@ struct PeersVerdict {
 };
 // Also requires that the certificate names `host`, unless that is empty or the options verify no names.
 PeersVerdict JudgeAsPeers(const TlsOptions& options, bool dials, const std::string& host);
+
+// Fails if the system's authorities would decide who joins, because no trust store is named, or if the members could
+// therefore never meet. `has_authorizer` is true if the application judges principals itself.
+absl::Status CheckTrustOfMembers(const TlsOptions& options, bool has_peers, bool has_authorizer);
+
+// The options for an application's transport, which needn't know what TlsClientAuth::kUnset stands for.
+std::optional<TlsOptions> ForOwnTransport(std::optional<TlsOptions> options);
 
 // Whether to warn of a certificate's end. The warning comes 14 days ahead. For a short-lived certificate, that would be
 // before its automatic renewal is due, so the period is at most a fifth of the lifetime.

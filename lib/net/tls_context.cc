@@ -264,7 +264,7 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
 bool TrustsItself(SSL_CTX* context, const OwnKeys& own, TlsClientAuth client_auth) {
   X509_STORE* const store = SSL_CTX_get_cert_store(context);
   if (own.all.empty() || VerifyOwn(store, *own.server.front(), X509_PURPOSE_SSL_SERVER) != X509_V_OK) return false;
-  return client_auth == TlsClientAuth::kNone || VerifyOwn(store, *own.client, X509_PURPOSE_SSL_CLIENT) == X509_V_OK;
+  return !ChecksClientPurpose(client_auth) || VerifyOwn(store, *own.client, X509_PURPOSE_SSL_CLIENT) == X509_V_OK;
 }
 
 bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
@@ -312,6 +312,7 @@ struct TlsContext::Loaded {
 
 TlsContext::TlsContext(TlsOptions options, std::shared_ptr<LogSink> log_sink)
     : log_sink_(log_sink == nullptr ? NullLogSink() : std::move(log_sink)),
+      restricts_anonymous_(options.client_auth == TlsClientAuth::kUnset),
       stamp_(StampOf(options)),
       options_(std::move(options)),
       loaded_(Load(options_, nullptr)),
@@ -345,7 +346,9 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Loaded::Wi
                                                                                    bool is_between_members) {
   const ClearsOpenSslErrors clears;
   auto loaded = std::make_shared<Loaded>();
-  loaded->client_auth = options.client_auth;
+  // Anybody can get a certificate from one of the system's authorities, so by default it proves nothing.
+  const bool knows_nobody = options.client_auth == TlsClientAuth::kUnset && !NamesTrustStore(options);
+  loaded->client_auth = knows_nobody ? TlsClientAuth::kNone : options.client_auth;
   loaded->verify_host_name = options.verify_host_name;
   auto mapper = PrincipalMapper::Parse(options.principal_mapping_rules);
   if (!mapper.ok()) return BadTlsOptions(mapper.status().message());
@@ -374,14 +377,14 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Loaded::Wi
     return BadTlsOptions(absl::StrCat(
         "with the new settings, this listener would refuse its own certificate. Add the certificate's authority to "
         "the trust store first. Also check that the certificate's extended key usage allows ",
-        options.client_auth == TlsClientAuth::kNone ? "serverAuth" : "both serverAuth and clientAuth"));
+        ChecksClientPurpose(options.client_auth) ? "both serverAuth and clientAuth" : "serverAuth"));
   }
   loaded->serves = previous != nullptr && previous->serves;
   if (loaded->serves && SuitsServer(previous->own) && !SuitsServer(own)) {
     return BadTlsOptions("clients would refuse the new certificate: its key usage must allow serverAuth");
   }
 
-  loaded->expiries = ExpiriesOf(own, *trusted, options.client_auth);
+  loaded->expiries = ExpiriesOf(own, *trusted, loaded->client_auth);
   return std::shared_ptr<const Loaded>(std::move(loaded));
 }
 
@@ -423,10 +426,11 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewServerSession(bool ht
   if ((*loaded)->client_auth != TlsClientAuth::kNone) mode = SSL_VERIFY_PEER;
   if ((*loaded)->client_auth == TlsClientAuth::kRequired) mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   SSL_set_verify(ssl, mode, nullptr);
+  if (!ChecksClientPurpose((*loaded)->client_auth)) SSL_set_purpose(ssl, X509_PURPOSE_ANY);
   // Without a session id context, OpenSSL fails the handshake of a client that asks to resume a session.
   SSL_set_session_id_context(ssl, BytesOf("q"), 1);
   if (http2) SSL_set_ex_data(ssl, Http2Index(), ssl);
-  return TlsSession::Make(ssl, (*loaded)->mapper);
+  return TlsSession::Make(ssl, (*loaded)->mapper, /*admits_unknown=*/(*loaded)->client_auth == TlsClientAuth::kUnset);
 }
 
 absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewClientSession(const std::string& host, bool http2) {
@@ -445,7 +449,7 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewClientSession(const s
     return BadTlsOptions(absl::StrCat("OpenSSL refuses the client's certificate: ", TakeOpenSslError()));
   }
   if (http2) SSL_set_alpn_protos(ssl.get(), BytesOf(kAlpnHttp2), kAlpnHttp2.size());
-  return TlsSession::Make(ssl.release(), (*loaded)->mapper);
+  return TlsSession::Make(ssl.release(), (*loaded)->mapper, /*admits_unknown=*/false);
 }
 
 // ---- Reloading -----------------------------------------------------------------------------------------------

@@ -25,6 +25,10 @@ namespace quorate::net {
 
 class TlsSession;
 
+inline bool NamesTrustStore(const TlsOptions& options) {
+  return !options.trust_store_file.empty() || !options.trust_pem.empty();
+}
+
 class TlsContext {
  public:
   // Loads a new context from `options`. If `options.context` is set, returns that existing context instead. Fails with
@@ -54,6 +58,10 @@ class TlsContext {
   // new trust store would reject this node's own certificate. Such a trust store would probably reject the other nodes'
   // certificates too. TlsClientAuth::kRequired also enables this check.
   void MarkAsBetweenMembers() { is_between_members_ = true; }
+  // Whether a listener with these settings lets no anonymous caller join or administer. TlsClientAuth::kUnset implies
+  // that. Call RestrictAnonymous before the listener is created.
+  [[nodiscard]] bool restricts_anonymous() const { return restricts_anonymous_; }
+  void RestrictAnonymous() { restricts_anonymous_ = true; }
   // Reloads if a file has changed, but checks the files at most once a second. NewServerSession and NewClientSession
   // call this method.
   void ReloadIfChanged();
@@ -80,6 +88,7 @@ class TlsContext {
 
   const std::shared_ptr<LogSink> log_sink_;
   std::atomic<bool> is_between_members_{false};
+  std::atomic<bool> restricts_anonymous_;
 
   // Serializes reloads. A reload holds this lock while it reads files. New sessions need only mutex_, so they don't
   // wait for the files. Lock reload_mutex_ before mutex_.

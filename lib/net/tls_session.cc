@@ -165,14 +165,19 @@ struct TlsCallbacks {
     return method;
   }
 
-  // Saves a readable description of a failed certificate check. It never overrides OpenSSL's verdict.
+  // Saves a readable description of a failed certificate check. Only a client that stays anonymous passes despite it.
   static int OnVerified(int ok, X509_STORE_CTX* store) {
     if (ok == 1) return ok;
     auto* const ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+    auto* const session = static_cast<TlsSession*>(SSL_get_app_data(ssl));
+    if (session->admits_unknown_) {
+      session->is_unverified_ = true;
+      return 1;
+    }
     const X509* const certificate = X509_STORE_CTX_get0_cert(store);
     const X509* const culprit = X509_STORE_CTX_get_current_cert(store);
     const int error = X509_STORE_CTX_get_error(store);
-    std::string& problem = static_cast<TlsSession*>(SSL_get_app_data(ssl))->certificate_problem_;
+    std::string& problem = session->certificate_problem_;
     problem = absl::StrCat(SSL_is_server(ssl) == 1 ? "the client's" : "the server's", " certificate '",
                            certificate == nullptr ? "" : ShownSubject(SubjectOf(certificate)), "' ");
     switch (error) {
@@ -198,14 +203,14 @@ struct TlsCallbacks {
   }
 };
 
-TlsSession::TlsSession(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper)
-    : mapper_(std::move(mapper)), ssl_(ssl) {}
+TlsSession::TlsSession(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper, bool admits_unknown)
+    : mapper_(std::move(mapper)), admits_unknown_(admits_unknown), ssl_(ssl) {}
 
 TlsSession::~TlsSession() { SSL_free(ssl_); }
 
-absl::StatusOr<std::shared_ptr<TlsSession>> TlsSession::Make(ssl_st* ssl,
-                                                             std::shared_ptr<const PrincipalMapper> mapper) {
-  std::shared_ptr<TlsSession> session(new TlsSession(ssl, std::move(mapper)));
+absl::StatusOr<std::shared_ptr<TlsSession>> TlsSession::Make(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper,
+                                                             bool admits_unknown) {
+  std::shared_ptr<TlsSession> session(new TlsSession(ssl, std::move(mapper), admits_unknown));
   BIO* const bio = TlsCallbacks::Method() == nullptr ? nullptr : BIO_new(TlsCallbacks::Method());
   if (bio == nullptr) return absl::ResourceExhaustedError("there is no memory for a TLS session");
   BIO_set_data(bio, session.get());
@@ -247,10 +252,11 @@ absl::Status TlsSession::Identify() {
   if (certificate == nullptr) {
     return is_server ? absl::OkStatus() : absl::UnauthenticatedError("the server showed no certificate");
   }
+  if (is_unverified_) return absl::OkStatus();
   const std::string subject = SubjectOf(certificate);
   if (const std::optional<std::string> name = mapper_->Map(subject)) {
     principal_ = absl::StrCat("User:", *name);
-  } else if (is_server) {
+  } else if (is_server && !admits_unknown_) {
     return absl::UnauthenticatedError(
         absl::StrCat("no rule of ssl.principal.mapping.rules matches the subject '", ShownSubject(subject), "'"));
   }

@@ -35,8 +35,10 @@ class TlsSession {
   static constexpr size_t kRecordBytes = 16u << 10;
   static constexpr size_t kReadRoomMin = 2 * kRecordBytes;
 
-  // TlsContext calls this. The session owns `ssl`, even after an error.
-  static absl::StatusOr<std::shared_ptr<TlsSession>> Make(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper);
+  // TlsContext calls this. The session owns `ssl`, even after an error. If `admits_unknown`, a client whose
+  // certificate gives it no principal is anonymous instead of refused.
+  static absl::StatusOr<std::shared_ptr<TlsSession>> Make(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper,
+                                                          bool admits_unknown);
   ~TlsSession();
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
@@ -68,13 +70,14 @@ class TlsSession {
  private:
   friend struct TlsCallbacks;
 
-  TlsSession(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper);
+  TlsSession(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper, bool admits_unknown);
   absl::Status Identify() QUORATE_REQUIRES(mutex_);
   absl::Status Fail(bool in_handshake) QUORATE_REQUIRES(mutex_);
   absl::StatusOr<size_t> Decrypt(absl::Span<char> first, absl::Span<char> second) QUORATE_REQUIRES(mutex_);
   bool WriteRecords(absl::string_view plain) QUORATE_REQUIRES(mutex_);
 
   const std::shared_ptr<const PrincipalMapper> mapper_;
+  const bool admits_unknown_;
   std::string principal_ = kAnonymousPrincipal;
   bool ended_ = false;  // only the reading thread uses it
 
@@ -90,6 +93,7 @@ class TlsSession {
   std::string* output_ = nullptr;
   std::string control_;  // records that OpenSSL wrote during a read; sent before the next output
   std::string certificate_problem_;
+  bool is_unverified_ = false;  // the certificate has failed a check, and the handshake went on
 };
 
 }  // namespace quorate::net

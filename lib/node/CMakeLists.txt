@@ -14,7 +14,8 @@ quorate_room(cluster
           ../cluster/sharded_state/host_list.cc ../cluster/sharded_state/replica_desk.cc
           ../cluster/sharded_state/admin/desk_calls.cc ../cluster/sharded_state/admin/partition_comparison.cc
           ../cluster/sharded_state/admin/partition_recovery.cc ../cluster/sharded_state/admin/topic_backup.cc
-          expired_certificates.cc instance_port.cc ../cluster/sharded_state/known.cc ../cluster/sharded_state/plane.cc
+          expired_certificates.cc instance_port.cc instance_security.cc ../cluster/health/monitor/audience.cc
+          ../cluster/sharded_state/known.cc ../cluster/sharded_state/plane.cc
           ../cluster/sharded_state/reconciler.cc ../cluster/sharded_state/replica.cc
           ../cluster/sharded_state/replica_table.cc ../cluster/sharded_state/controller_calls.cc
           ../cluster/health/monitor/check_health.cc ../cluster/health/monitor/cluster_survey.cc

@@ -6,9 +6,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/health/monitor/member_parts.h"
+#include "net/member_check.h"
+#include "net/tls_context.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorum/guarded.h"
+#include "security/principal.h"
 #include "service/member/own_log_store.h"
 
 namespace quorate::node {
@@ -80,9 +83,16 @@ absl::StatusOr<std::unique_ptr<Transport>> MakeQuorumTransport(const NodeOptions
                      absl::StrCat("make_transport can't enforce SASL on the listener ", name, ": use tls instead"));
   }
   const std::vector<Endpoint> listed = ports.ControllerEndpoints(options);
-  const MemberTransportOptions own{.bind = listed.empty() ? ports.advertised.front() : listed.front(),
-                                   .tls = options.security.Of(options.controller_listener_names.front()).tls,
-                                   .authorize_peer = authorize_peer};
+  const std::optional<TlsOptions>& tls = options.security.Of(options.controller_listener_names.front()).tls;
+  MemberTransportOptions own{.bind = listed.empty() ? ports.advertised.front() : listed.front(),
+                             .tls = net::ForOwnTransport(tls),
+                             .authorize_peer = authorize_peer};
+  if (tls.has_value() && net::TlsContext::Of(tls)->restricts_anonymous()) {
+    own.authorize_peer = [also = authorize_peer](const PeerIntroduction& peer) {
+      if (security::IsAnonymous(peer.principal)) return absl::PermissionDeniedError("a peer needs a certificate");
+      return also == nullptr ? absl::OkStatus() : also(peer);
+    };
+  }
   auto made = CallAdapterFactory("make_transport", [&] { return dependencies.member->adapters.make_transport(own); });
   if (!made.ok() || *made != nullptr) return made;
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "make_transport returned null");

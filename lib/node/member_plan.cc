@@ -12,11 +12,11 @@
 #include "base/endpoint_text.h"
 #include "base/guarded_log_sink.h"
 #include "base/voter_check.h"
-#include "config/listener_security.h"
 #include "config/server_properties.h"
 #include "metadata/hosting.h"
 #include "net/local_address.h"
 #include "node/declared_topics.h"
+#include "node/instance_security.h"
 #include "node/member_start.h"
 #include "node/open_node.h"
 #include "quorate/cluster_name.h"
@@ -128,22 +128,6 @@ NodeOptions MemberNodeOptions(const ClusterMemberOptions& options, std::vector<V
   return node;
 }
 
-// The member chose its listener's name before `configure` added SASL, and by default a name such as SSL is its
-// protocol.
-void MapSaslListener(NodeOptions* node) {
-  const ListenerSecurity& own = node->security.Of(node->inter_broker_listener);
-  if (!node->security_protocols.empty() || !own.sasl.has_value()) return;
-  decltype(node->security_protocols) protocols;
-  for (const std::string& name : config::UsedListeners(*node)) {
-    SecurityProtocol protocol = SecurityProtocol::kPlaintext;
-    if (!config::FindSecurityProtocol(*node, name, &protocol)) return;
-    if (name == node->inter_broker_listener && protocol == ListenerSecurity{.tls = own.tls}.protocol())
-      protocol = own.protocol();
-    protocols.insert(protocols.end(), {name, protocol});
-  }
-  node->security_protocols = std::move(protocols);
-}
-
 // The quorum would work and the brokers would register, but none could copy another's records.
 absl::Status CheckBrokerIsReachable(const NodeOptions& node) {
   const auto own = std::ranges::find(node.advertised_listeners, node.inter_broker_listener, &Endpoint::listener);
@@ -199,7 +183,7 @@ absl::StatusOr<MemberPlan> PlanMember(ClusterMemberOptions options, NodeDependen
   if (node.hosts_kafka_topics && node.default_replication_factor >= 3)
     node.properties.emplace("min.insync.replicas", "2");
   CompleteKafkaTopics(&options.topics, &node);
-  MapSaslListener(&node);
+  if (absl::Status bad = SecureInstance(&node); !bad.ok()) return bad;
   if (absl::Status bad = ValidateNodeOptions(node); !bad.ok()) return bad;
   if (absl::Status bad = CheckBrokerIsReachable(node); !bad.ok()) return bad;
 

@@ -303,7 +303,7 @@ NodeHealth::Sources NodeImpl::SourcesForHealth() {
 }
 
 Monitor::Sources NodeImpl::SourcesForMonitor() {
-  Monitor::Sources sources{.node = this, .flush_audit = [this] { access_.FlushAudit(); }, .health = &health_};
+  Monitor::Sources sources{.node = this, .access = &access_, .health = &health_};
   sources.on_certificate = [this](const std::string& listener, bool expired) {
     UseEngine([&](quorum::Engine& engine) { YieldIfExpired(options_, dependencies_, engine, listener, expired); });
   };

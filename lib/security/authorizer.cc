@@ -45,29 +45,45 @@ absl::Status AuthorizationError(AclResourceType type) {
 
 // ---- Access --------------------------------------------------------------------------------------------------
 
+Access Access::Restricted(bool is_restricted) const {
+  constexpr Operations kOfClients = BitOf(AclOperation::kRead) | BitOf(AclOperation::kWrite) |
+                                    BitOf(AclOperation::kIdempotentWrite) | BitOf(AclOperation::kDescribe) |
+                                    BitOf(AclOperation::kDescribeConfigs);
+  Access copy = *this;
+  copy.limit_ = is_restricted ? kOfClients : kEveryOperation;
+  return copy;
+}
+
 absl::Status Access::readiness() const {
-  if (is_unrestricted() || acls_->is_ready) return absl::OkStatus();
+  if (acls_ == nullptr || acls_->is_ready) return absl::OkStatus();
   return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
                    absl::StrCat("this node hasn't loaded the ACLs yet, and ", QuotedText(principal_),
                                 " isn't listed in super.users"));
 }
 
 Operations Access::OperationsOn(Resource resource) const {
-  if (is_unrestricted()) return kEveryOperation;
+  if (acls_ == nullptr) return limit_;
   if (!acls_->is_ready) return 0;
-  return acls_->index().Find(principal_, host_, resource).value_or(acls_->allows_uncovered ? kEveryOperation : 0);
+  return limit_ &
+         acls_->index().Find(principal_, host_, resource).value_or(acls_->allows_uncovered ? kEveryOperation : 0);
 }
 
 bool Access::AllowsOnSome(AclOperation operation, AclResourceType type) const {
   // First test a resource that no ACL names; the empty name serves as an example. A wildcard ACL or
   // allow.everyone.if.no.acl.found may allow the operation on such a resource.
   if (Allows(operation, {type, ""})) return true;
+  if (acls_ == nullptr || (limit_ & BitOf(operation)) == 0) return false;
   return acls_->is_ready && acls_->index().AllowsOnSome(principal_, host_, operation, type);
+}
+
+bool Access::AllowsOnAll(AclOperation operation, AclResourceType type) const {
+  if (!Allows(operation, {type, ""})) return false;
+  return acls_ == nullptr || acls_->index().AllowsOnNamed(principal_, host_, operation, type);
 }
 
 bool Access::Demand(AclOperation operation, Resource resource) const {
   if (Allows(operation, resource)) return true;
-  if (is_quiet_) return false;
+  if (is_quiet_ || acls_ == nullptr) return false;
   acls_->audit->Add(principal_, absl::StrCat("host=", RefusalLog::Quoted(host_), " operation=", AclName(operation),
                                              " resource=", AclName(resource.type),
                                              " name=", RefusalLog::Quoted(resource.name), " api=", api_));
@@ -86,10 +102,10 @@ Access Access::Quiet() const {
 }
 
 std::shared_ptr<const TopicFilter> Access::FilterFor(AclOperation operation) const {
-  if (is_unrestricted()) return nullptr;
+  if (acls_ == nullptr && (limit_ & BitOf(operation)) != 0) return nullptr;
   return std::make_shared<const TopicFilter>(TopicFilter{
       [self = *this, operation](absl::string_view topic) { return self.Demand(operation, Resource::Topic(topic)); },
-      acls_->version});
+      acls_ == nullptr ? 0 : acls_->version});
 }
 
 // ---- Authorizer ----------------------------------------------------------------------------------------------
@@ -130,7 +146,10 @@ void Authorizer::PublishLocked() {
 }
 
 Access Authorizer::AccessOf(const CallContext& context, absl::string_view api) const {
-  return context.as_node ? Access::Unrestricted() : AccessOf(context.principal, context.client_address, api);
+  if (context.as_node) return Access::Unrestricted();
+  Access access = AccessOf(context.principal, context.client_address, api);
+  if (context.is_restricted) access = access.Restricted(true);
+  return access;
 }
 
 Access Authorizer::AccessOf(absl::string_view principal, absl::string_view address, absl::string_view api) const {
@@ -159,6 +178,10 @@ void Authorizer::FlushAudit() { audit_->Flush(); }
 // ---- ACL index ------------------------------------------------------------------------------------------------------
 
 namespace {
+
+// To test a prefix such as "orders", look up a made-up name that begins with it: "orders\x01". The odd last byte avoids
+// matching a more specific ACL, such as one for "orders-eu".
+constexpr absl::string_view kOtherName = "\x01";
 
 // Returns the operations that `acl` covers. An ALLOW also covers implied operations: for example, READ implies
 // DESCRIBE. A DENY has no implied operations.
@@ -257,9 +280,6 @@ bool AclIndex::AllowsOnSome(absl::string_view principal, absl::string_view host,
   const auto concerns = [&](const Pattern& pattern) {
     return !pattern.for_everyone.empty() || pattern.by_principal.contains(principal);
   };
-  // To test a prefix such as "orders", look up a made-up name that begins with it: "orders\x01". The odd last byte
-  // avoids matching a more specific ACL, such as one for "orders-eu".
-  constexpr absl::string_view kOtherName = "\x01";
   const OfType& patterns = types_[static_cast<size_t>(type)];
   return allows(kOtherName) ||
          std::any_of(patterns.literal.begin(), patterns.literal.end(),
@@ -267,6 +287,17 @@ bool AclIndex::AllowsOnSome(absl::string_view principal, absl::string_view host,
          std::any_of(patterns.prefixed.begin(), patterns.prefixed.end(), [&](const auto& entry) {
            return concerns(entry.second) && allows(absl::StrCat(entry.first, kOtherName));
          });
+}
+
+bool AclIndex::AllowsOnNamed(absl::string_view principal, absl::string_view host, AclOperation operation,
+                             AclResourceType type) const {
+  const auto allows = [&](absl::string_view name) {
+    return (Find(principal, host, {type, name}).value_or(0) & BitOf(operation)) != 0;
+  };
+  const OfType& patterns = types_[static_cast<size_t>(type)];
+  return std::ranges::all_of(patterns.literal, [&](const auto& entry) { return allows(entry.first); }) &&
+         std::ranges::all_of(patterns.prefixed,
+                             [&](const auto& entry) { return allows(absl::StrCat(entry.first, kOtherName)); });
 }
 
 }  // namespace quorate::security

@@ -73,6 +73,9 @@ class AclIndex {
   // Whether the ACLs allow the operation on at least one resource of this type, existing or not.
   [[nodiscard]] bool AllowsOnSome(absl::string_view principal, absl::string_view host, AclOperation operation,
                                   AclResourceType type) const;
+  // Whether the ACLs allow the operation on every resource of this type that one of them names, or has a prefix of.
+  [[nodiscard]] bool AllowsOnNamed(absl::string_view principal, absl::string_view host, AclOperation operation,
+                                   AclResourceType type) const;
 
  private:
   struct Entry {
@@ -113,9 +116,11 @@ absl::Status AuthorizationError(AclResourceType type);
 class Access {
  public:
   static Access Unrestricted() { return {}; }
+  // Returns a copy that is limited as CallContext::is_restricted says, or one that isn't.
+  [[nodiscard]] Access Restricted(bool is_restricted) const;
 
-  // True if the client is a super user or the node itself, or if there is no authorizer.
-  [[nodiscard]] bool is_unrestricted() const { return acls_ == nullptr; }
+  // True if the client is a super user or the node itself, or if there is no authorizer and no restriction.
+  [[nodiscard]] bool is_unrestricted() const { return acls_ == nullptr && limit_ == kEveryOperation; }
   // Returns a retriable error until the node has applied the committed metadata log. Nothing is allowed until then.
   [[nodiscard]] absl::Status readiness() const;
 
@@ -126,6 +131,8 @@ class Access {
   }
   [[nodiscard]] bool AllowsOnSome(AclOperation operation, AclResourceType type) const;
   [[nodiscard]] Operations OperationsOn(Resource resource) const;
+  // Whether the operation is allowed on every resource of this type, existing or not.
+  [[nodiscard]] bool AllowsOnAll(AclOperation operation, AclResourceType type) const;
   // The next two methods log a refusal.
   [[nodiscard]] bool Demand(AclOperation operation, Resource resource) const;
   [[nodiscard]] absl::Status Check(AclOperation operation, Resource resource) const;
@@ -140,6 +147,7 @@ class Access {
   Access() = default;
 
   std::shared_ptr<const EffectiveAcls> acls_;
+  Operations limit_ = kEveryOperation;  // whatever the ACLs allow
   std::string principal_;
   std::string host_;
   absl::string_view api_;
@@ -187,9 +195,10 @@ class Authorizer {
   std::shared_ptr<const EffectiveAcls> acls_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Like Authorizer::AccessOf, but `authorizer` may be null, which gives unrestricted access.
+// Like Authorizer::AccessOf, but `authorizer` may be null, which allows everything that the listener does.
 inline Access AccessOf(const Authorizer* authorizer, const CallContext& context, absl::string_view api) {
-  return authorizer == nullptr ? Access::Unrestricted() : authorizer->AccessOf(context, api);
+  return authorizer == nullptr ? Access::Unrestricted().Restricted(context.is_restricted)
+                               : authorizer->AccessOf(context, api);
 }
 
 }  // namespace quorate::security

@@ -17,6 +17,8 @@ namespace quorate::security {
 
 // The principal of a connection without a login.
 inline constexpr absl::string_view kAnonymous = "User:ANONYMOUS";
+// Transports leave the principal of such a caller empty, or name it.
+inline bool IsAnonymous(absl::string_view principal) { return principal.empty() || principal == kAnonymous; }
 
 // Turns "alice" into "User:alice".
 std::string UserPrincipal(absl::string_view name);

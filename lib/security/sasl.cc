@@ -1,6 +1,7 @@
 #include "security/sasl.h"
 
 #include <algorithm>
+#include <map>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -81,6 +82,8 @@ absl::Status LoginRefused(absl::string_view why) {
 }
 
 // PLAIN (RFC 4616) has one token: the authorization id, the user and the password, separated by zero bytes.
+absl::Status CredentialWasDeleted() { return absl::AbortedError("the client's credential was deleted"); }
+
 class PlainServer final : public SaslServer {
  public:
   explicit PlainServer(std::shared_ptr<const SaslAccounts> accounts) : accounts_(std::move(accounts)) {}
@@ -190,6 +193,38 @@ ScramCredential SaslAccounts::CredentialOf(SaslMechanism mechanism, absl::string
   ScramCredential made_up = MakeDecoy(salt_key_, mechanism, user, {});
   if (lookup_ == nullptr) return made_up;
   return lookup_(mechanism, user).value_or(std::move(made_up));
+}
+
+std::shared_ptr<const CredentialWatch> SaslAccounts::WatchCredential(SaslMechanism mechanism, absl::string_view user,
+                                                                     CloseConnection close) const {
+  const bool is_scram = mechanism == SaslMechanism::kScramSha256 || mechanism == SaslMechanism::kScramSha512;
+  if (!is_scram || user == user_of_nodes) return nullptr;
+  auto watch = std::make_shared<const CredentialWatch>(CredentialWatch{mechanism, std::string(user), std::move(close)});
+  {
+    const MutexLock lock(mutex_);
+    if (watches_.size() == watches_.capacity()) {
+      std::erase_if(watches_, [](const auto& each) { return each.expired(); });
+      watches_.reserve(2 * watches_.size());  // so that the next sweep is far off
+    }
+    watches_.push_back(watch);
+  }
+  // The deletion may have come between the login's last step and now.
+  if (CredentialOf(mechanism, user).stored_key.empty()) watch->close(CredentialWasDeleted());
+  return watch;
+}
+
+void SaslAccounts::CloseConnectionsOfDeleted() const {
+  std::map<std::pair<SaslMechanism, std::string>, std::vector<std::shared_ptr<const CredentialWatch>>> by_credential;
+  {
+    const MutexLock lock(mutex_);
+    for (const std::weak_ptr<const CredentialWatch>& each : watches_) {
+      if (const auto watch = each.lock()) by_credential[{watch->mechanism, watch->user}].push_back(watch);
+    }
+  }
+  for (const auto& [credential, watches] : by_credential) {
+    if (!CredentialOf(credential.first, credential.second).stored_key.empty()) continue;
+    for (const auto& watch : watches) watch->close(CredentialWasDeleted());
+  }
 }
 
 // ---- The client's side -------------------------------------------------------------------------------------

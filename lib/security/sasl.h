@@ -74,6 +74,14 @@ class SaslClient {
 // Finds a user's credential. Thread-safe, and must not block.
 using ScramLookup = std::function<std::optional<ScramCredential>(SaslMechanism, absl::string_view user)>;
 
+// Closes a connection. Any thread may call it, and it must not block.
+using CloseConnection = std::function<void(const absl::Status& why)>;
+struct CredentialWatch {
+  SaslMechanism mechanism = SaslMechanism::kScramSha512;
+  std::string user = {};
+  CloseConnection close = {};
+};
+
 // The users of one listener.
 class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
  public:
@@ -90,6 +98,16 @@ class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
   // Returns the user's credential. An unknown user gets a fake credential that no password matches.
   [[nodiscard]] ScramCredential CredentialOf(SaslMechanism mechanism, absl::string_view user) const;
 
+  // Call it after each login. While the caller keeps the result, `close` runs if the credential is deleted, perhaps
+  // inside this call. The result is null for a mechanism whose credentials can't be deleted while the node runs.
+  [[nodiscard]] std::shared_ptr<const CredentialWatch> WatchCredential(SaslMechanism mechanism, absl::string_view user,
+                                                                       CloseConnection close) const;
+  // Call it once the lookup shows a change of the users.
+  void CloseConnectionsOfDeleted() const;
+
+  // The user as which the nodes log in to each other here. Its connections stay open, because the operator needs the
+  // quorum to add it again. Set it before the accounts are shared.
+  std::string user_of_nodes;
   // Hears of each failed login of a quorum or RPC connection. Set it before the accounts are shared; it may be null.
   std::function<void(absl::string_view user, absl::string_view address)> on_node_refused;
 
@@ -97,6 +115,8 @@ class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
   const SaslServerOptions options_;
   const ScramLookup lookup_;
   const std::string salt_key_;
+  mutable Mutex mutex_;
+  mutable std::vector<std::weak_ptr<const CredentialWatch>> watches_ QUORATE_GUARDED_BY(mutex_);
 };
 
 // A client's credentials. All of the client's connections share one SaslLogin, so that PBKDF2 runs once for each salt.

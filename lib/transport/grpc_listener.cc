@@ -66,7 +66,7 @@ absl::Status GrpcListenerImpl::Bind() {
 
 void GrpcListenerImpl::Handle(std::string method, RpcHandler handler) {
   if (!handler) return;  // the method stays unimplemented
-  handlers_[method] = std::make_unique<RpcHandler>(std::move(handler));
+  handlers_[method] = std::make_unique<RpcHandler>(tcp_.guard().Guarded(method, std::move(handler)));
   tcp_.Handle(method, handlers_[method].get());
 }
 

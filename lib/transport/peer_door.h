@@ -22,6 +22,10 @@ class PeerHub;
 
 class PeerDoor {
  public:
+  explicit PeerDoor(bool refuses_anonymous = false) : refuses_anonymous_(refuses_anonymous) {}
+
+  // Whether a peer needs a principal, whatever its hub's authorizer says.
+  [[nodiscard]] bool refuses_anonymous() const { return refuses_anonymous_; }
   // Registers `hub` as a destination for streams. PeerDoor doesn't keep the hub alive.
   void Add(const std::shared_ptr<PeerHub>& hub);
   // Whether any hub was ever added.
@@ -45,6 +49,7 @@ class PeerDoor {
  private:
   [[nodiscard]] std::vector<std::shared_ptr<PeerHub>> Hubs() const;
 
+  const bool refuses_anonymous_;
   mutable std::mutex mutex_;  // guards all below
   bool closed_ = false;
   std::vector<std::weak_ptr<PeerHub>> hubs_;

@@ -10,6 +10,7 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "security/principal.h"
 #include "transport/admission.h"
 #include "transport/peer_stream.h"
 #include "transport/stream_openers.h"
@@ -167,8 +168,13 @@ void PeerHub::NoteRefusal(const PeerIntroduction& peer, absl::string_view key, a
                                      " reason=\"", why, "\""));
 }
 
-absl::Status PeerHub::OnInboundHello(const Hello& hello, const PeerIntroduction& peer) {
+absl::Status PeerHub::OnInboundHello(const Hello& hello, const PeerIntroduction& peer, bool refuses_anonymous) {
   // First, because every other response reveals the cluster's id.
+  if (refuses_anonymous && security::IsAnonymous(peer.principal)) {
+    constexpr absl::string_view kWhy = "a peer needs a certificate that the trust store accepts";
+    NoteRefusal(peer, peer.principal, kWhy);
+    return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed, kWhy);
+  }
   if (absl::Status refusal = Authorize(peer); !refusal.ok()) return refusal;
   // Our own bootstrap link came home. It finds that out by the answer, and leaves; nothing to refuse or to log.
   if (hello.who.incarnation == context_.identity.incarnation) return absl::OkStatus();

@@ -54,7 +54,7 @@ class PeerHub : public std::enable_shared_from_this<PeerHub> {
   // Immutable after Start.
   [[nodiscard]] const TransportIdentity& identity() const { return context_.identity; }
   PeerDialer& dialer() { return dialer_; }
-  absl::Status OnInboundHello(const Hello& hello, const PeerIntroduction& peer);
+  absl::Status OnInboundHello(const Hello& hello, const PeerIntroduction& peer, bool refuses_anonymous);
   // The handler's word on whom we opened a stream to.
   absl::Status OnOutboundHello(const Hello& hello, const std::string& address) {
     return context_.handler->OnIntroduction(IntroductionOf(hello, address));

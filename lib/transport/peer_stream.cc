@@ -103,7 +103,7 @@ absl::Status InboundStream::AcceptHello(absl::string_view bytes) {
   hub_ = std::move(hub);
   door_->Release(this);
   ends_.local = hub_->identity();
-  if (absl::Status s = hub_->OnInboundHello(*hello, introduction_); !s.ok()) return s;
+  if (absl::Status s = hub_->OnInboundHello(*hello, introduction_, door_->refuses_anonymous()); !s.ok()) return s;
   if (overflow_ != nullptr && !overflow_->Claim(net::CallerKind::kPeer)) return PortIsFull(Reason::kShuttingDown);
   ends_.remote = hello->who;
   greeted_ = true;

@@ -33,7 +33,7 @@ class TcpListenerImpl final : public TcpListener {
 
   void Handle(std::string method, RpcHandler handler) override {
     if (!handler) return;  // the method stays unimplemented
-    server_.Handle(method, &(handlers_[method] = std::move(handler)));
+    server_.Handle(method, &(handlers_[method] = server_.guard().Guarded(method, std::move(handler))));
   }
   absl::Status Start() override {
     const MutexLock lock(mutex_);

@@ -112,6 +112,7 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
   // Set while the exchange takes no token, because it waits for keys, or has failed after such a wait.
   Executor::TimerId login_wait_ = Executor::kNoTimer;
   absl::Duration refusal_delay_;
+  std::shared_ptr<const security::CredentialWatch> credential_watch_;
   std::shared_ptr<TcpInboundStream> peer_;
 
   // Only Tick uses these.
@@ -215,6 +216,8 @@ absl::Status TcpServer::Session::OnLoginToken(absl::string_view token) {
     return RefuseLogin(exchange_->user(), LoginFailed("a connection can't change its principal"));
   }
   caller_.principal = std::move(principal);
+  credential_watch_ = server_.login_.accounts->WatchCredential(
+      mechanism_, exchange_->user(), [frames = caller_.stream](const absl::Status& why) { frames->Close(why); });
   return Accept(*response, SessionLifetime(std::exchange(exchange_, nullptr)->lifetime()));
 }
 
@@ -304,6 +307,7 @@ void TcpServer::Session::Refuse(const absl::Status& why) {
 
 void TcpServer::Session::OnClosed(absl::Status /*why*/) {
   lane_.thread->Cancel(login_wait_);
+  credential_watch_ = nullptr;
   if (peer_ != nullptr) std::exchange(peer_, nullptr)->OnClosed();
   if (bytes_ != nullptr) bytes_->OnClosed();
   server_.calls_->OnClosed(caller_.stream.get());
@@ -315,6 +319,8 @@ void TcpServer::Session::OnClosed(absl::Status /*why*/) {
 TcpServer::TcpServer(const TcpListenerOptions& options)
     : log_sink_(options.log_sink == nullptr ? NullLogSink() : options.log_sink),
       tls_(net::TlsContext::Of(options.tls, log_sink_)),
+      door_(std::make_shared<PeerDoor>(tls_ != nullptr && tls_->restricts_anonymous())),
+      guard_(door_->refuses_anonymous()),
       calls_(std::make_shared<TcpServedCalls>(options.call_timeout_max)),
       login_{.timeout = options.handshake_timeout},
       enabled_(options.serve_tcp),

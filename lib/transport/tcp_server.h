@@ -35,6 +35,7 @@
 #include "security/sasl.h"
 #include "transport/byte_stream.h"
 #include "transport/call_gate.h"
+#include "transport/method_guard.h"
 #include "transport/peer_door.h"
 #include "transport/tcp_frames.h"
 
@@ -134,6 +135,7 @@ class TcpServer {
   absl::StatusOr<std::shared_ptr<net::IoThread>> OutgoingThread();
   // Judges the port's calls, both TCP and gRPC.
   CallGate& gate() { return gate_; }
+  MethodGuard& guard() { return guard_; }
 
   // The limit that makes the port refuse connections, as of the last tick.
   [[nodiscard]] std::optional<HealthProblem> limit() const;
@@ -173,7 +175,8 @@ class TcpServer {
 
   const std::shared_ptr<LogSink> log_sink_;
   const std::shared_ptr<net::TlsContext> tls_;
-  const std::shared_ptr<PeerDoor> door_ = std::make_shared<PeerDoor>();
+  const std::shared_ptr<PeerDoor> door_;
+  MethodGuard guard_;
   const std::shared_ptr<TcpServedCalls> calls_;
   // Bounds the unsent responses of all connections together.
   const std::shared_ptr<ResponseBudget> responses_ =

@@ -59,6 +59,10 @@ void AccessControl::OnImage(const MetadataImage& image, const MetadataDelta& del
       });
     });
   }
+  if (const auto& users = image.state().scram().table(); users.get() != scram_users_.get()) {
+    scram_users_ = users;
+    for (const auto& accounts : accounts_) accounts->CloseConnectionsOfDeleted();
+  }
   if (delta.everything || !delta.broker_configs.empty()) {
     const std::optional<int64_t> rate =
         config::DynamicNumber(kConnectionRateKey, image.BrokerConfigs(self_), image.ClusterConfigs());
@@ -105,6 +109,7 @@ std::optional<absl::Duration> AccessControl::AdmitConnection(const std::string& 
 }
 
 bool AccessControl::MayBeNode(const NodeOptions& options, const CallContext& context) const {
+  if (context.is_restricted) return false;
   if (authorizer_ != nullptr) {
     return authorizer_->AccessOf(context, "Connect")
         .Allows(AclOperation::kClusterAction, security::Resource::Cluster());
@@ -173,7 +178,11 @@ AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& clu
   for (const auto& [name, listener] : options.security.listeners) {
     if (!listener.sasl.has_value()) continue;
     auto of_listener = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, cluster.ToString());
-    if (access != nullptr) of_listener->on_node_refused = std::bind_front(&AccessControl::OnNodeRefused, access, name);
+    if (listener.login.has_value()) of_listener->user_of_nodes = listener.login->username;
+    if (access != nullptr) {
+      of_listener->on_node_refused = std::bind_front(&AccessControl::OnNodeRefused, access, name);
+      access->WatchCredentials(of_listener);
+    }
     accounts[name] = std::move(of_listener);
   }
   return accounts;

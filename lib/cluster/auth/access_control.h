@@ -12,11 +12,13 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/call_context.h"
 #include "base/metrics.h"
 #include "base/recent_problems.h"
+#include "metadata/security_sections.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 #include "quorate/node_options.h"
@@ -34,6 +36,10 @@ class AccessControl {
  public:
   AccessControl(const NodeOptions& options, Clock* clock, std::shared_ptr<LogSink> log_sink);
 
+  // Closes the connections of `accounts` whose credentials are deleted. Call it before the first OnImage.
+  void WatchCredentials(std::shared_ptr<const security::SaslAccounts> accounts) {
+    accounts_.push_back(std::move(accounts));
+  }
   void OnImage(const MetadataImage& image, const MetadataDelta& delta);
   // Call it once the node's metadata includes everything that was committed when the node started.
   void OnCaughtUp();
@@ -66,6 +72,8 @@ class AccessControl {
   const std::shared_ptr<security::Authorizer> authorizer_;
   const std::shared_ptr<security::Quotas> quotas_;
   const std::set<std::string> listeners_of_nodes_;  // controller and inter-broker listeners; exempt from rate limits
+  std::vector<std::shared_ptr<const security::SaslAccounts>> accounts_;
+  metadata::Ref<metadata::ScramTable> scram_users_;  // of the last image
 };
 
 // ---- Logins ---------------------------------------------------------------------------------------------------------

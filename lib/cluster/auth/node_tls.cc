@@ -90,6 +90,10 @@ ListenerUse UseOf(const NodeOptions& options, const std::string& listener) {
   return {.serves_nodes = true, .dials_nodes = has_peers};
 }
 
+void AskForNoCertificateByDefault(std::optional<TlsOptions>* tls) {
+  if (tls->has_value() && (*tls)->client_auth == TlsClientAuth::kUnset) (*tls)->client_auth = TlsClientAuth::kNone;
+}
+
 absl::Status LoadOneListener(const std::string& listener, ListenerUse use, const config::Values& noted,
                              const std::shared_ptr<LogSink>& log_sink, std::optional<TlsOptions>* tls) {
   if (!tls->has_value()) return absl::OkStatus();
@@ -153,13 +157,21 @@ absl::Status LoadListenerTls(NodeOptions* options, const NodeDependencies& depen
   }
   for (auto& [name, security] : options->security.listeners) {
     const ListenerUse use = UseOf(*options, name);
+    // A Node's listeners mean what Kafka's do. An instance's have the library's default.
+    const bool is_instance = dependencies.member != nullptr;
+    if (!is_instance) AskForNoCertificateByDefault(&security.tls);
     if (absl::Status loaded = LoadOneListener(name, use, noted, log_sink, &security.tls); !loaded.ok()) return loaded;
+    if (is_instance && security.tls.has_value() && security.tls->client_auth == TlsClientAuth::kRequested &&
+        !options->security.authorizer.enabled) {
+      security.tls->context->RestrictAnonymous();
+    }
     const bool is_between_nodes = options->IsControllerListener(name) || name == config::InterBrokerListener(*options);
     if (security.tls.has_value() && use.is_bound && is_between_nodes) security.tls->context->MarkAsBetweenMembers();
   }
   if (options->security.http_tls.has_value() && options->http_listener.empty()) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "security.http_tls is set without http_listener");
   }
+  AskForNoCertificateByDefault(&options->security.http_tls);
   return LoadOneListener(config::kHttpListenerName, {}, noted, log_sink, &options->security.http_tls);
 }
 

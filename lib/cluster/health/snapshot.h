@@ -7,12 +7,14 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/call_context.h"
 #include "cluster/health/cluster_facts.h"
 #include "quorate/metadata.h"
 #include "quorate/metrics.h"
@@ -54,6 +56,7 @@ struct Snapshot {
   std::vector<HealthProblem> problems = {};  // with the notices
   GroupSurvey groups = {};
   Metrics metrics = {};
+  std::shared_ptr<const TopicFilter> listed_topics = {};  // those of `image` that the page names
 };
 
 }  // namespace quorate::http

@@ -154,7 +154,8 @@ Json PartitionsJson(const Snapshot& snapshot, const TopicInfo& topic) {
 Json TopicsJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened) {
   std::vector<TopicRow> rows;
   snapshot.image->ForEachTopic([&](const TopicInfo& topic) {
-    if (absl::StrContains(topic.name, filter)) rows.push_back(RowOf(snapshot, topic));
+    if (absl::StrContains(topic.name, filter) && Allows(snapshot.listed_topics, topic.name))
+      rows.push_back(RowOf(snapshot, topic));
     return true;
   });
   const auto rank = [](const TopicRow& row) { return std::pair(row.worst, !absl::StartsWith(row.topic.name, "__")); };

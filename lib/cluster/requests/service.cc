@@ -182,7 +182,8 @@ LateAudit Service::Audit(const Row& row, const ControllerCall& call, Done<AnyRes
 
 void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                        ControllerReply reply) {
-  if (parts_.authorizer == nullptr) return Execute(row, std::move(request), timeout, client, std::move(reply));
+  if (parts_.authorizer == nullptr && !client.is_restricted)
+    return Execute(row, std::move(request), timeout, client, std::move(reply));
   const security::Access access = AccessOf(client, row.method).Quiet();
   const Verdict verdict = ApplyRule(row, request, {access, *Image(), client.on_controller_listener});
   if (verdict.allows_all()) return Execute(row, std::move(request), timeout, client, std::move(reply));

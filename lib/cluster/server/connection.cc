@@ -203,10 +203,11 @@ void Connection::OnClosed(absl::Status why) {
     thread_->Cancel(mute_timer_);
   }
   thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
+  credential_watch_ = nullptr;
   if (on_disconnect_ != nullptr) std::exchange(on_disconnect_, nullptr)();
   // Count a refused request if the stream closed with one of these errors:
   // - InvalidArgument: a frame's length is invalid.
-  // - Aborted: a frame or the login timed out.
+  // - Aborted: a frame or the login timed out, or the credential was deleted.
   // - ResourceExhausted: memory is short, or the client doesn't read its responses.
   if (absl::IsInvalidArgument(why) || absl::IsAborted(why) || absl::IsResourceExhausted(why)) {
     ++state_->refused_requests;
@@ -257,7 +258,10 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
     call.software = software_;
     call.context.listener = where_.listener;
     call.context.client_address = where_.peer;
-    if (login_ == nullptr) call.context.principal = where_.principal;
+    if (login_ == nullptr) {
+      call.context.principal = where_.principal;
+      call.context.is_restricted = where_.is_restricted;
+    }
     if (call.header.client_id.has_value()) call.context.client_id = *std::exchange(call.header.client_id, std::nullopt);
     request->metrics = state_->metrics.Of(*call.header.api, absl::StartsWith(call.context.client_id, kBrokerClientId));
     request->metrics->request_bytes.Add(frame.bytes.size());
@@ -413,7 +417,10 @@ void Connection::CompleteLoginStep(const std::shared_ptr<Request>& request, Logi
     if (step.result != Login::Result::kSucceeded) finishing_ = true;
   }
   if (step.result == Login::Result::kSucceeded) {
-    if (stream != nullptr) stream->SetFrameBytesMax(state_->options.request_bytes_max);
+    if (stream != nullptr) {
+      stream->SetFrameBytesMax(state_->options.request_bytes_max);
+      credential_watch_ = login_->WatchCredential([stream](const absl::Status& why) { stream->Close(why); });
+    }
     return request->Respond(std::move(step.response));
   }
   if (step.result == Login::Result::kViolation) return request->RespondAndClose(std::move(step.response), step.why);

@@ -108,8 +108,9 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   struct Where {
     std::string listener;
     Listeners kind;
-    std::string peer;       // "127.0.0.1:54321"
-    std::string principal;  // from the client's certificate; a SASL login replaces it
+    std::string peer;            // "127.0.0.1:54321"
+    std::string principal;       // from the client's certificate; a SASL login replaces it
+    bool is_restricted = false;  // see CallContext
   };
   Connection(std::shared_ptr<ServerState> state, Where where, net::IoThread* thread);
 
@@ -180,6 +181,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   // The client id from SaslHandshake. It is kept because raw SASL tokens have no request header.
   std::string login_client_id_;
   bool has_failed_login_ = false;
+  std::shared_ptr<const security::CredentialWatch> credential_watch_;
   WritableTopics writable_topics_;
   std::function<void()> on_disconnect_;  // see Exchange::OnDisconnect
 

@@ -87,8 +87,11 @@ void WritableTopics::Add(uint64_t acls_version, const std::string& principal, co
 
 bool Guard::Admit(const AccessRule& rule, const std::shared_ptr<Exchange>& exchange, void* request) const {
   if (parts_.quotas != nullptr) ApplyQuotas(exchange.get(), request);
-  if (parts_.authorizer == nullptr) return true;
   const Call& call = exchange->call;
+  if (parts_.authorizer == nullptr) {
+    return !call.context.is_restricted ||
+           rule.Apply(parts_, security::AccessOf(nullptr, call.context, ""), exchange, request);
+  }
   WritableTopics* const writable =
       call.header.api->key == wire::ApiKey::kProduce ? exchange->writable_topics() : nullptr;
   const auto* const produce = writable == nullptr ? nullptr : static_cast<const wire::ProduceRequest*>(request);

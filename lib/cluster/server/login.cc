@@ -147,6 +147,10 @@ absl::StatusOr<std::string> Login::Advance(absl::string_view token, Instant now,
   return response;
 }
 
+std::shared_ptr<const security::CredentialWatch> Login::WatchCredential(security::CloseConnection close) const {
+  return accounts_->WatchCredential(mechanism_, security::NameOf(principal_), std::move(close));
+}
+
 absl::Duration Login::SessionLifetime(absl::Duration of_credential) const {
   const auto& lifetimes = accounts_->options().session_lifetimes;
   const auto found = lifetimes.find(mechanism_);

@@ -54,6 +54,8 @@ class Login {
 
   // Empty before the first login.
   [[nodiscard]] const std::string& principal() const { return principal_; }
+  // After a login: see SaslAccounts::WatchCredential.
+  [[nodiscard]] std::shared_ptr<const security::CredentialWatch> WatchCredential(security::CloseConnection close) const;
 
  private:
   Step OnHandshake(const Call& call);

@@ -267,7 +267,7 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   const std::string address(security::HostOf(accepted.peer));
   net::IoThread* const thread = threads_->Next();
   const auto connection = std::make_shared<Connection>(
-      state_, Connection::Where{listener, kind, accepted.peer, accepted.principal}, thread);
+      state_, Connection::Where{listener, kind, accepted.peer, accepted.principal, accepted.is_restricted}, thread);
   const std::optional<absl::Duration> delay =
       state_->options.admit == nullptr ? absl::ZeroDuration() : state_->options.admit(listener, accepted.peer);
   if (!delay.has_value() && state_->throttle.Allow("rate " + address, net::MonotonicNow())) {

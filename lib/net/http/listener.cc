@@ -50,6 +50,7 @@ struct Listener::Connection {
   }
 
   int fd = -1;
+  std::string client;
   Instant deadline;
   std::atomic<State> state{State::kReading};
   // Holds the request, and later the response. In state kHandling, only the worker may access this buffer.
@@ -160,7 +161,12 @@ void Listener::CloseOldest() {
 }
 
 void Listener::Accept() {
-  const auto accept = [this] { return platform::Accept(socket_, nullptr, nullptr); };
+  sockaddr_storage from = {};
+  auto* const address = reinterpret_cast<sockaddr*>(&from);
+  const auto accept = [&] {
+    socklen_t length = sizeof(from);
+    return platform::Accept(socket_, address, &length);
+  };
   int fd = accept();
   if (fd < 0 && (errno == EMFILE || errno == ENFILE) && !(spares_.empty() && connections_.empty())) {
     if (spares_.empty()) CloseOldest();
@@ -179,6 +185,7 @@ void Listener::Accept() {
   if (connections_.size() >= options_.connections_max) CloseOldest();
   const auto connection = std::make_shared<Connection>();
   connection->fd = fd;
+  connection->client = absl::StrCat(net::AddressOf(address), ":", net::PortOf(address));
   if (options_.tls != nullptr) connection->handshake = net::TlsSession::Step::kWantsRead;
   connection->deadline = net::MonotonicNow() + options_.request_timeout;
   connections_.push_back(connection);
@@ -244,14 +251,14 @@ void Listener::Dispatch(const std::shared_ptr<Connection>& connection) {
   connection->deadline = net::MonotonicNow() + options_.response_timeout;
   if (absl::StartsWith(connection->bytes, "GET /health/live") ||
       absl::StartsWith(connection->bytes, "GET /health/ready")) {
-    return connection->Respond(ResponseTo(connection->bytes, handler_));
+    return connection->Respond(ResponseTo(connection->bytes, handler_, connection->client));
   }
   if (queued_ >= options_.connections_max) return connection->Respond(Refusal("503 Service Unavailable"));
   ++queued_;
   connection->state = Connection::State::kHandling;
   worker_->Post([this, weak = std::weak_ptr<Connection>(connection)] {
     if (const std::shared_ptr<Connection> open = weak.lock(); open != nullptr && !stopping_) {
-      open->Respond(ResponseTo(open->bytes, handler_));
+      open->Respond(ResponseTo(open->bytes, handler_, open->client));
     }
     --queued_;
     Wake();

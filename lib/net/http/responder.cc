@@ -28,10 +28,10 @@ constexpr absl::string_view kFixedHeaders =
 
 absl::string_view ViewOf(boost::beast::string_view text) { return {text.data(), text.size()}; }
 
-Request RequestFor(absl::string_view target) {
+Request RequestFor(absl::string_view target, const std::string& client) {
   using Halves = std::pair<std::string, std::string>;
   Halves parts = absl::StrSplit(target.substr(0, target.find('#')), absl::MaxSplits('?', 1));
-  Request request{PercentDecoded(parts.first)};
+  Request request{.path = PercentDecoded(parts.first), .client = client};
   absl::StrReplaceAll({{"+", " "}}, &parts.second);
   for (const absl::string_view parameter : absl::StrSplit(parts.second, '&', absl::SkipEmpty())) {
     const Halves pair = absl::StrSplit(parameter, absl::MaxSplits('=', 1));
@@ -71,7 +71,7 @@ std::string BytesOf(const Response& response, bool is_gzipped = false, bool has_
 
 }  // namespace
 
-std::string ResponseTo(absl::string_view head, const Handler& handler) try {
+std::string ResponseTo(absl::string_view head, const Handler& handler, const std::string& client) try {
   // The listener has bounded the head, and the parser stops before a body.
   beast::request_parser<beast::empty_body> parser;
   parser.header_limit(UINT32_MAX);
@@ -87,7 +87,7 @@ std::string ResponseTo(absl::string_view head, const Handler& handler) try {
   if (!is_get && request.method() != beast::verb::head) {
     return BytesOf({.status = 405, .body = "This listener is read-only.\n"});
   }
-  Response response = handler(RequestFor(ViewOf(request.target())));
+  Response response = handler(RequestFor(ViewOf(request.target()), client));
   // Byte ranges and slower encodings aren't offered, because a client could multiply a response's cost with them.
   const bool is_gzipped =
       absl::StrContains(ViewOf(request[beast::field::accept_encoding]), "gzip") && Gzip(&response.body);

@@ -18,6 +18,7 @@ namespace quorate::http {
 struct Request {
   std::string path = {};
   std::map<std::string, std::string> query = {};
+  std::string client = {};  // its address, as in "127.0.0.1:54321"
 };
 
 struct Response {
@@ -30,7 +31,7 @@ using Handler = std::function<Response(const Request&)>;
 
 // `head` has the request line and the headers. `handler` gets GET and HEAD requests, and other methods are refused.
 // Every response tells the client that the connection will close.
-std::string ResponseTo(absl::string_view head, const Handler& handler);
+std::string ResponseTo(absl::string_view head, const Handler& handler, const std::string& client = {});
 
 }  // namespace quorate::http
 

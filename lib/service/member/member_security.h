@@ -10,12 +10,12 @@
 namespace quorate::service {
 
 // Refuses settings that look closed and aren't. Afterwards `listener.tls` has the TLS options, `authorize` throws
-// nothing, and `authorize_peer` includes it.
+// nothing and includes the port's rule for anonymous callers, and `authorize_peer` includes `authorize`.
 absl::Status PrepareSecurity(QuorumMemberOptions* options);
 
-// Loads the keys of `port->tls`, if it is set. All parts with a copy of it then share the keys, and renew them
-// together.
-void ShareKeys(TcpListenerOptions* port);
+// Checks and loads `port->tls`, if it is set. All parts with a copy of it then share the keys, and renew them together.
+// `has_authorizer` is true if the application judges the principals of peers itself.
+absl::Status SecurePort(TcpListenerOptions* port, bool has_peers, bool has_authorizer);
 
 }  // namespace quorate::service
 

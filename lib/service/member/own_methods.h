@@ -1,6 +1,6 @@
 // File: service/member/own_methods.h
 //
-// The port as QuorumMemberOptions::attach_rpc sees it. It asks `authorize` before a method of `rpc_operations` runs.
+// Asks `authorize` before a method runs that QuorumMemberOptions::attach or attach_rpc has added to the port.
 //
 // The thread that opens the member calls it. The handlers don't refer to this object.
 #ifndef QUORATE_SERVICE_MEMBER_OWN_METHODS_H_
@@ -15,20 +15,20 @@
 
 namespace quorate::service {
 
-class OwnMethods final : public RpcServer {
+class OwnMethods {
  public:
   // `options` have been through PrepareSecurity.
-  OwnMethods(const QuorumMemberOptions& options, RpcServer* port)
-      : authorize_(options.authorize), operations_(options.rpc_operations), port_(port) {}
+  explicit OwnMethods(const QuorumMemberOptions& options)
+      : authorize_(options.authorize), operations_(options.rpc_operations) {}
 
-  void Handle(std::string method, RpcHandler handler) override;
-  // Fails if a listed method wasn't added, since a misspelt name would leave the real one open. Warns of the others.
-  absl::Status Check(LogSink& log) const;
+  // A transport::MethodGuard::Wrapper.
+  RpcHandler Guarded(const std::string& method, RpcHandler handler);
+  // Fails if a listed method wasn't added, since a misspelt name would leave the real one with another operation.
+  [[nodiscard]] absl::Status Check() const;
 
  private:
   const MemberAuthorizer authorize_;
   const std::map<std::string, MemberAccess::Operation> operations_;
-  RpcServer* const port_;
   std::set<std::string> added_;
 };
 

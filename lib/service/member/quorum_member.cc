@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 #include "base/mutex.h"
 #include "base/problem_list.h"
 #include "base/threads.h"
+#include "net/member_check.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/disk/directory_role.h"
@@ -30,6 +32,7 @@
 #include "service/member/own_methods.h"
 #include "service/member/port_watch.h"
 #include "service/member/safe_start.h"
+#include "transport/tcp_server.h"
 
 namespace quorate {
 namespace {
@@ -155,15 +158,21 @@ class QuorumMemberImpl final : public QuorumMember {
     if (status.ok() && listener_ != nullptr)
       status = Keep(std::make_unique<service::PortWatch<QuorumNode>>(*listener_, node_.get()));
     if (status.ok() && options.make_transport == nullptr) ReportListenProblem(options);
-    RpcServer* port = listener_.get();
-    if (options.authorize != nullptr || !options.rpc_operations.empty()) port = &methods_.emplace(options, port);
-    if (status.ok() && options.attach_rpc != nullptr) status = options.attach_rpc(node_.get(), port);
-    if (status.ok() && methods_.has_value()) status = methods_->Check(*parts.log_sink);
+    if (status.ok()) status = AttachOwnMethods(options);
     if (status.ok() && options.while_leading != nullptr) status = PrepareLeaderWork(options, parts);
     if (status.ok()) status = node_->Start();
     if (status.ok() && listener_ != nullptr) status = listener_->Start();
     if (status.ok() && leader_work_ != nullptr) leader_work_->Begin();
     return status;
+  }
+
+  absl::Status AttachOwnMethods(const QuorumMemberOptions& options) {
+    const auto methods = std::make_shared<service::OwnMethods>(options);
+    if (options.attach_rpc != nullptr) {
+      listener_->tcp_server()->guard().SetWrapper(std::bind_front(&service::OwnMethods::Guarded, methods));
+      if (absl::Status attached = options.attach_rpc(node_.get(), listener_.get()); !attached.ok()) return attached;
+    }
+    return methods->Check();
   }
 
   void ReportListenProblem(const QuorumMemberOptions& options) {
@@ -196,7 +205,7 @@ class QuorumMemberImpl final : public QuorumMember {
     // If the member has a port, `listener.bind` is the port's.
     const std::vector<Endpoint>& listed = options.quorum.advertised_endpoints;
     const Endpoint& bind = listener_ == nullptr || listed.empty() ? options.listener.bind : listed.front();
-    return options.make_transport({bind, options.listener.tls, options.authorize_peer});
+    return options.make_transport({bind, net::ForOwnTransport(options.listener.tls), options.authorize_peer});
   }
 
   absl::Status OpenDirectory(QuorumMemberOptions* options) {
@@ -248,7 +257,6 @@ class QuorumMemberImpl final : public QuorumMember {
   // Each field depends on the fields above it. Keep this order, because C++ destroys the last field first.
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<TcpListener> listener_;
-  std::optional<service::OwnMethods> methods_;  // the application may keep the pointer
   std::unique_ptr<QuorumNode> node_;
   std::unique_ptr<service::LeaderWork> leader_work_;  // null without `while_leading`
   std::shared_ptr<LogSink> log_sink_;                 // likewise

@@ -115,6 +115,8 @@ struct MemberStatusServer final : MemberService {
 }  // namespace
 
 MemberService::Factory StatusServer(std::string address, std::optional<TlsOptions> https) {
+  // A browser would ask its user to choose a certificate, for which this port has no use.
+  if (https.has_value() && https->client_auth == TlsClientAuth::kUnset) https->client_auth = TlsClientAuth::kNone;
   return [address = std::move(address), https = std::move(https)](
              const MemberService::Parts& parts) -> absl::StatusOr<std::unique_ptr<MemberService>> {
     if (parts.serve_status != nullptr) {

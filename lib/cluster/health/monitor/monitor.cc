@@ -108,19 +108,13 @@ absl::Status Monitor::Start(bool has_sockets) {
   if (options_.http_listener.empty()) return absl::OkStatus();
   absl::StatusOr<Endpoint> bind = ParseAddress(options_.http_listener, true);
   if (!bind.ok()) return bind.status();
-  const http::Sources sources{
-      .live = [this] { return sources_.health->Liveness(); },
-      .ready = [this] { return sources_.health->Readiness(); },
-      .in_sync = [this](http::SyncScope scope) { return AwaitInSync(scope, absl::ZeroDuration()); },
-      .snapshot = [this] { return TakeSnapshot(kScrapeWaitMax, GroupScope::kAll); },
-      .metrics = [this] { return TakeSnapshot(kScrapeWaitMax).metrics; }};
   absl::StatusOr<std::unique_ptr<http::Listener>> listener =
       config::ListenDualStack(*bind, options_, [&](const Endpoint& address) {
         return http::Listener::Start(
             {.bind = address,
              .tls = net::TlsContext::Of(options_.security.http_tls),
              .log_sink = dependencies_.log_sink},
-            [sources](const http::Request& request) { return http::Route(sources, request); }, dependencies_.executors);
+            [this](const http::Request& request) { return Respond(request); }, dependencies_.executors);
       });
   if (!listener.ok()) {
     return MakeError(ReasonOf(listener.status()), Outcome::kNotApplied,
@@ -130,6 +124,23 @@ absl::Status Monitor::Start(bool has_sockets) {
   http_endpoint_ = Endpoint{"HTTP", bind->host, (*listener)->port()};
   listener_ = *std::move(listener);
   return absl::OkStatus();
+}
+
+http::Response Monitor::Respond(const http::Request& request) {
+  const Audience reader(sources_.access->authorizer().get(), request.client);
+  const auto snapshot = [&](GroupScope scope) {
+    http::Snapshot taken = TakeSnapshot(kScrapeWaitMax, scope);
+    if (!taken.ready.ok()) taken.ready = sources_.health->Readiness(reader);
+    reader.Hide(&taken);
+    return taken;
+  };
+  const http::Sources sources{
+      .live = [&] { return sources_.health->Liveness(reader); },
+      .ready = [&] { return sources_.health->Readiness(reader); },
+      .in_sync = [&](http::SyncScope scope) { return AwaitInSync(scope, absl::ZeroDuration(), reader); },
+      .snapshot = [&] { return snapshot(GroupScope::kAll); },
+      .metrics = [&] { return snapshot(GroupScope::kOwn).metrics; }};
+  return http::Route(sources, request);
 }
 
 void Monitor::Stop() {
@@ -187,7 +198,7 @@ std::string Monitor::DescribeProblems() const {
 
 // ---- The next stop ----
 
-absl::Status Monitor::AwaitInSync(http::SyncScope scope, absl::Duration timeout) {
+absl::Status Monitor::AwaitInSync(http::SyncScope scope, absl::Duration timeout, const Audience& reader) {
   const auto own = [&] {
     std::vector<HealthProblem> problems = sources_.health->Problems();
     if (scope == http::SyncScope::kNode) std::erase_if(problems, std::not_fn(FailsOwnSync));
@@ -196,8 +207,8 @@ absl::Status Monitor::AwaitInSync(http::SyncScope scope, absl::Duration timeout)
   return AwaitProbe(Blocks::kNextStop, timeout, [&](absl::Duration patience) {
     const std::vector<HealthProblem> problems = CheckInSync(
         own, [&] { return sources_.health->CallRoll(scope, patience); }, patience);
-    return scope == http::SyncScope::kCluster && ProbeResult(problems, Blocks::kNextStop).ok() ? SurveyNow(patience)
-                                                                                               : problems;
+    const bool surveys = scope == http::SyncScope::kCluster && ProbeResult(problems, Blocks::kNextStop).ok();
+    return reader.Shown(surveys ? SurveyNow(patience) : problems);
   });
 }
 
@@ -458,7 +469,7 @@ void Monitor::Watch() {
   if (status.running && status.fault.ok() && !stopped_)
     LogProblems(http::FindProblems(facts), status.active_controller);
   sources_.health->AskForClocks();
-  sources_.flush_audit();
+  sources_.access->FlushAudit();
   for (const http::CertificateFacts& certificate : facts.certificates) {
     if (!certificate.is_trust_store)
       sources_.on_certificate(certificate.listener, net::IsAtItsEnd(certificate.not_after, facts.now));

@@ -26,6 +26,8 @@
 
 #include "base/metrics.h"
 #include "base/mutex.h"
+#include "cluster/auth/access_control.h"
+#include "cluster/health/monitor/audience.h"
 #include "cluster/health/monitor/cluster_survey.h"
 #include "cluster/health/monitor/group_lag.h"
 #include "cluster/health/monitor/node_health.h"
@@ -45,8 +47,8 @@ class Monitor {
   // node is still starting.
   struct Sources {
     const Node* node = nullptr;
-    std::function<void()> flush_audit = {};  // runs with each periodic check
-    // Likewise. It hears for each TLS listener whether its certificate has expired.
+    AccessControl* access = nullptr;
+    // Runs with each periodic check. It hears for each TLS listener whether its certificate has expired.
     std::function<void(const std::string& listener, bool expired)> on_certificate = {};
     std::function<std::vector<http::DiskFacts>()> disks = {};
     std::function<void(MetricsBuilder*)> collect = {};
@@ -76,7 +78,7 @@ class Monitor {
   // certificates, which no other request shows, without waiting for that disk.
   [[nodiscard]] std::string DescribeProblems() const;
   // As Node::WaitUntilInSync.
-  absl::Status AwaitInSync(http::SyncScope scope, absl::Duration timeout);
+  absl::Status AwaitInSync(http::SyncScope scope, absl::Duration timeout, const Audience& reader = {});
 
  private:
   struct LoggedProblem {
@@ -84,6 +86,7 @@ class Monitor {
     Instant log_again_at = {};
   };
 
+  http::Response Respond(const http::Request& request);
   std::vector<HealthProblem> SurveyNow(absl::Duration patience);
   [[nodiscard]] AdminClientOptions SurveyOptions(const SurveyTarget& target, absl::Duration timeout) const;
   [[nodiscard]] http::ClusterFacts OwnFacts(const QuorumDescription& quorum) const;

@@ -146,11 +146,13 @@ std::vector<HealthProblem> NodeHealth::Problems() const {
   return problems;
 }
 
-absl::Status NodeHealth::Liveness() const {
-  return ProbeResult(HaltOfNode(sources_.node->status()), Blocks::kLiveness);
+absl::Status NodeHealth::Liveness(const Audience& reader) const {
+  return ProbeResult(reader.Shown(HaltOfNode(sources_.node->status())), Blocks::kLiveness);
 }
 
-absl::Status NodeHealth::Readiness() const { return ProbeResult(ProblemsBesideServers(), Blocks::kReadiness); }
+absl::Status NodeHealth::Readiness(const Audience& reader) const {
+  return ProbeResult(reader.Shown(ProblemsBesideServers()), Blocks::kReadiness);
+}
 
 RollResult NodeHealth::CallRoll(http::SyncScope scope, absl::Duration patience) const {
   std::vector<RollResult> rolls;

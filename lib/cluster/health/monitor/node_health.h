@@ -15,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "base/roll.h"
 #include "cluster/health/cluster_facts.h"
+#include "cluster/health/monitor/audience.h"
 #include "cluster/health/routes.h"
 #include "cluster/requests/requests.h"
 #include "cluster/sharded_state/plane_health.h"
@@ -45,8 +46,8 @@ class NodeHealth {
   void NoteStopped() { is_stopped_ = true; }
 
   [[nodiscard]] std::vector<HealthProblem> Problems() const;  // worst first
-  [[nodiscard]] absl::Status Liveness() const;
-  [[nodiscard]] absl::Status Readiness() const;
+  [[nodiscard]] absl::Status Liveness(const Audience& reader = {}) const;
+  [[nodiscard]] absl::Status Readiness(const Audience& reader = {}) const;
   // Asks for current metadata and, for the whole cluster, calls the rolls of the controllers and of the Raft hosts.
   [[nodiscard]] RollResult CallRoll(http::SyncScope scope, absl::Duration patience) const;
   void AskForClocks() const;

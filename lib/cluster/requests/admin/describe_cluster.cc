@@ -60,7 +60,9 @@ absl::StatusOr<ClusterDescription> DecodeCluster(absl::string_view bytes) {
 namespace {
 
 Verdict JudgeDescribeCluster(const RuleInput& p) {
-  return p.on_controller_listener ? OnCluster(AclOperation::kAlter).Judge(p) : Verdict();
+  if (!p.on_controller_listener) return {};
+  // Kafka's ACLs demand ALTER here, although the request changes nothing.
+  return {p.access.Restricted(false).Check(AclOperation::kAlter, security::Resource::Cluster())};
 }
 
 ImageRow::Responder ReadDescribeCluster(absl::string_view bytes) {

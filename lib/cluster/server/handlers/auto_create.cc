@@ -46,6 +46,7 @@ class SlicedCreation : public std::enable_shared_from_this<SlicedCreation> {
     context_ = WithTimeout(backend_, call_, kCreationWaitMaxMs);
     // An internal topic is created with the broker's own permissions, so the client needn't have the right to create.
     context_.as_node = topics_.size() == 1 && IsInternalTopic(topics_.front().name);
+    context_.is_restricted = false;  // as in the rule of Metadata
     slice_ = std::min(slice_, topics_.size() - next_);
     controller::CreateTopicsRequest request;
     for (size_t i = 0; i < slice_; ++i) request.topics.push_back(topics_[next_ + i]);

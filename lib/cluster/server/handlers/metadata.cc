@@ -272,11 +272,15 @@ bool LeadsReplaceably(const Backend& backend, const MetadataImage& image, const 
 // A Metadata request can auto-create missing topics. Returns the missing topics that the client may not create.
 absl::flat_hash_set<std::string> Uncreatable(Ruling<wire::MetadataRequest>& r) {
   absl::flat_hash_set<std::string> names;
-  if (!r.parts.auto_create_topics || !r.request.allow_auto_topic_creation || r.HasOnCluster(kCreate)) return names;
+  // To use a topic for the first time isn't administration, so only the ACLs decide.
+  const Access access = r.access.Restricted(false);
+  if (!r.parts.auto_create_topics || !r.request.allow_auto_topic_creation ||
+      access.Allows(kCreate, Resource::Cluster()))
+    return names;
   for (const wire::MetadataRequest::Topic& topic : *r.request.topics) {
     if (!topic.name.has_value() || r.image().FindTopic(*topic.name).has_value()) continue;
     const Resource resource = Resource::Topic(*topic.name);
-    if (r.access.Allows(kDescribe, resource) && !r.access.Demand(kCreate, resource)) names.insert(*topic.name);
+    if (access.Allows(kDescribe, resource) && !access.Demand(kCreate, resource)) names.insert(*topic.name);
   }
   return names;
 }
