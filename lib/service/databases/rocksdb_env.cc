@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/file_modes.h"
 #include "base/posix_file_system.h"
 
 namespace quorate::rocks {
@@ -35,6 +36,14 @@ IOStatus Patiently(Open open) {
   return status;
 }
 
+// RocksDB has no setting for modes. Only the service's user and group can enter the folders meanwhile.
+template <typename Create>
+IOStatus CreatePatiently(const std::string& path, Create create) {
+  IOStatus status = Patiently(create);
+  if (status.ok()) NarrowDefaultMode(path);
+  return status;
+}
+
 class PatientFiles final : public rocksdb::FileSystemWrapper {
  public:
   PatientFiles() : FileSystemWrapper(FileSystem::Default()) {}
@@ -51,15 +60,18 @@ class PatientFiles final : public rocksdb::FileSystemWrapper {
   }
   IOStatus NewWritableFile(const std::string& path, const FileOptions& options,
                            std::unique_ptr<rocksdb::FSWritableFile>* file, IODebugContext* debug) override {
-    return Patiently([&] { return target()->NewWritableFile(path, options, file, debug); });
+    return CreatePatiently(path, [&] { return target()->NewWritableFile(path, options, file, debug); });
   }
   IOStatus ReopenWritableFile(const std::string& path, const FileOptions& options,
                               std::unique_ptr<rocksdb::FSWritableFile>* file, IODebugContext* debug) override {
-    return Patiently([&] { return target()->ReopenWritableFile(path, options, file, debug); });
+    return CreatePatiently(path, [&] { return target()->ReopenWritableFile(path, options, file, debug); });
   }
   IOStatus NewDirectory(const std::string& path, const IOOptions& options,
                         std::unique_ptr<rocksdb::FSDirectory>* directory, IODebugContext* debug) override {
     return Patiently([&] { return target()->NewDirectory(path, options, directory, debug); });
+  }
+  IOStatus CreateDir(const std::string& path, const IOOptions& options, IODebugContext* debug) override {
+    return CreatePatiently(path, [&] { return target()->CreateDir(path, options, debug); });
   }
   IOStatus GetChildren(const std::string& path, const IOOptions& options, std::vector<std::string>* names,
                        IODebugContext* debug) override {
@@ -67,11 +79,11 @@ class PatientFiles final : public rocksdb::FileSystemWrapper {
   }
   IOStatus LockFile(const std::string& path, const IOOptions& options, rocksdb::FileLock** lock,
                     IODebugContext* debug) override {
-    return Patiently([&] { return target()->LockFile(path, options, lock, debug); });
+    return CreatePatiently(path, [&] { return target()->LockFile(path, options, lock, debug); });
   }
   IOStatus NewLogger(const std::string& path, const IOOptions& options, std::shared_ptr<rocksdb::Logger>* logger,
                      IODebugContext* debug) override {
-    return Patiently([&] { return target()->NewLogger(path, options, logger, debug); });
+    return CreatePatiently(path, [&] { return target()->NewLogger(path, options, logger, debug); });
   }
 };
 

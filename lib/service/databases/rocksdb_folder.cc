@@ -14,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/descriptor_wait.h"
+#include "base/file_modes.h"
 #include "base/last_copy.h"
 #include "quorate/system.h"
 #include "storage/directory_hold.h"
@@ -213,6 +214,7 @@ absl::StatusOr<std::unique_ptr<OpenFolder>> OpenLiveFolder(const Settings& setti
   if (!status.ok()) return status;
   const absl::StatusOr<std::vector<std::string>> names = PosixFileSystem()->List(folder);
   if (!names.ok()) return names.status();
+  for (const std::string& name : *names) NarrowDefaultMode(absl::StrCat(folder, "/", name));
   const bool is_new = !std::ranges::binary_search(*names, std::string("CURRENT"));
   // RocksDB would begin a new database, and delete these files as obsolete.
   if (is_new && (HasFileOfType(*names, ".sst") || HasFileOfType(*names, ".log"))) {

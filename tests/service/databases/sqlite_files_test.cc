@@ -2,10 +2,12 @@
 #include <sqlite3.h>
 
 #include <filesystem>
+#include <memory>
 #include <string>
 
 #include "quorate/sqlite_state_machine.h"
 #include "service/databases/conformance.h"
+#include "service/databases/file_modes.h"
 
 namespace quorate::databases_test {
 namespace {
@@ -20,6 +22,11 @@ struct SqliteBlobs final : SqliteStateMachine {
     return applied.ok() ? Commit("note") : applied;
   }
 };
+
+TEST_CASE("SQLite's files have the log's modes, unless an operator has chosen others") {
+  CheckFileModes([](const std::string& directory) { return std::make_unique<SqliteBlobs>(directory); },
+                 "INSERT INTO t VALUES (1)", "database.sqlite");
+}
 
 TEST_CASE("Two state machines can't share a SQLite database") {
   const testing::TempDir root;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_modes.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "service/databases/sqlite/copies.h"
@@ -20,6 +21,16 @@ constexpr int kShrinkStepsPerProbe = 4;
 // A log that readers have let grow to so many times its usual length gives its space back.
 constexpr int kLongLogFactor = 4;
 
+// SQLite would create the database for everybody to read. It gives its other files the database's mode.
+absl::Status PrepareSqliteFiles(const std::string& directory) {
+  const std::string path = directory + kSqliteFile;
+  const absl::StatusOr<bool> exists = PosixFileSystem()->Exists(path);
+  if (!exists.ok()) return exists.status();
+  if (!*exists) return PosixFileSystem()->Open(path, OpenMode::kCreate).status();
+  for (const char* const suffix : {"", "-wal", "-shm", "-journal"}) NarrowDefaultMode(path + suffix);
+  return absl::OkStatus();
+}
+
 int64_t ShrinkStepPages(sqlite3* db) {
   constexpr int kIncremental = 2;
   if (SqliteNumber(db, "PRAGMA auto_vacuum") != kIncremental) return 0;
@@ -33,6 +44,7 @@ absl::StatusOr<std::unique_ptr<SqliteFiles>> SqliteFiles::Open(const std::string
   files->directory_ = directory;
   absl::Status status = storage::CreateDirectoryDurably(PosixFileSystem(), directory);
   if (status.ok()) status = files->Lock();
+  if (status.ok()) status = PrepareSqliteFiles(directory);
   if (status.ok()) status = files->Connect();
   if (!status.ok()) return status;
   return files;
@@ -205,6 +217,7 @@ absl::Status SqliteFiles::Sync() {
 }
 
 void SqliteFiles::Checkpoint(const std::string& directory, DiskStateMachine::Done done) {
+  if (absl::Status made = PrepareSqliteFiles(directory); !made.ok()) return std::move(done)(made);
   // A read transaction keeps seeing the last commit, so another thread can copy it while Apply goes on.
   absl::StatusOr<SqliteConnection> from = OpenSqlite(directory_ + kSqliteFile, "BEGIN; SELECT id FROM quorate_note");
   absl::StatusOr<SqliteConnection> to =
