@@ -1,4 +1,4 @@
-"""A client of ticket_service. It answers each line of its input: "draw" or "count".
+"""A client of ticket_service. It answers each line of its input: "count", or a record such as "draw".
 
     client.py HOST:PORT,... KEY_AND_CERTIFICATE.pem CA.pem
 
@@ -16,6 +16,13 @@ from quorate.v1.proposals_pb2 import ProposalId, ProposeRequest, QueryRequest
 from quorate.v1.proposals_pb2_grpc import ProposalsStub
 
 
+def is_final(error: grpc.RpcError) -> bool:
+    """A refusal may have any code, so its reason counts, which follows the message in quorate's trailer."""
+    status = dict(error.trailing_metadata() or ()).get("quorate-status-bin", b"")
+    reason = status[6 + int.from_bytes(status[1:3], "little"):][:1]
+    return bool(reason == b"\x12" or error.code() == grpc.StatusCode.INVALID_ARGUMENT)
+
+
 class Client:
     def __init__(self, addresses: list[str], tls: grpc.ChannelCredentials) -> None:
         self.members = [ProposalsStub(grpc.secure_channel(address, tls)) for address in addresses]
@@ -29,13 +36,13 @@ class Client:
             try:
                 return getattr(self.members[0], method)(request, timeout=2)
             except grpc.RpcError as error:
-                if error.code() == grpc.StatusCode.INVALID_ARGUMENT or time.monotonic() > deadline:
+                if is_final(error) or time.monotonic() > deadline:
                     raise
             self.members.append(self.members.pop(0))
             time.sleep(0.05)
 
     def write(self, record: bytes) -> bytes:
-        """Every attempt has the same id, so the record applies once."""
+        """Every attempt has the same id, so the record applies once. A refusal raises grpc.RpcError."""
         self.sequence += 1
         once = ProposalId(session_epoch=self.session.epoch, session_offset=self.session.base_offset,
                           sequence=self.sequence, settled_below=self.sequence)
@@ -51,7 +58,11 @@ def main() -> None:
     own, authority = (Path(name).read_bytes() for name in sys.argv[2:])
     client = Client(sys.argv[1].split(","), grpc.ssl_channel_credentials(authority, own, own))
     for line in sys.stdin:
-        print((client.write(b"draw") if line.strip() == "draw" else client.read(b"count")).decode(), flush=True)
+        command = line.strip().encode()
+        try:
+            print((client.read(command) if command == b"count" else client.write(command)).decode(), flush=True)
+        except grpc.RpcError as error:
+            print(f"{error.code().name}: {error.details()}", flush=True)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,10 @@
 struct Tickets : quorate::StateMachine {
   absl::Status Apply(absl::Span<const quorate::CommittedRecord> records) override {
     for (const quorate::CommittedRecord& record : records) {
+      if (record.data != "draw") {
+        *record.refusal = absl::UnimplementedError("the only command is 'draw'");
+        continue;
+      }
       ++drawn;
       if (record.result != nullptr) *record.result = std::to_string(drawn);
     }

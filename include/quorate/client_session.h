@@ -9,7 +9,8 @@
 //
 // A retried proposal doesn't reach the state machine again. The retry gets the offset and the results of the first
 // attempt. Each member remembers the results that its own state machine computed, and the retry may reach any member.
-// The state machine must therefore compute the same results on every member.
+// The state machine must therefore compute the same results on every member. A retry must have the same records: other
+// bytes under a number that has been used fail with kInvalidArgument.
 //
 // Write does all of that for you, on a member and on a ProposalClient. A service with a protocol of its own hands each
 // client a session from QuorumMember::OpenSession, and passes the client's numbers on in WriteOptions::id.

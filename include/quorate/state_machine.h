@@ -39,12 +39,13 @@ struct CommittedRecord {
   // When the leader appended the record, in whole milliseconds. It is the same on all members, and never falls along
   // the log. InfinitePast until the quorum has a time, which needs level 3 (quorate/quorum_level.h).
   absl::Time time = absl::InfinitePast();
-  // Leave an error here to refuse the record: Write then fails with kRefused and that message. Every member must refuse
-  // the same records, and a refused one must change nothing. A node never passes null.
+  // Leave an error here to refuse the record: its call then fails with kRefused, and that code and message. Every
+  // member must refuse the same records, and a refused one must change nothing. A node never passes null.
   absl::Status* refusal = nullptr;
 };
 
-// Decodes one of Proposed::results, for a state machine that refuses records. A Write of one record does so itself.
+// Decodes one of Proposed::results, for a state machine that refuses records. A Write of one record does so itself, and
+// any call with one record fails if that is refused.
 absl::StatusOr<std::string> ResultOrRefusal(std::string result);
 
 // The leader, as this node knows it. `leader` is kNoNode while nobody is known.

@@ -34,8 +34,8 @@ struct WriteOptions {
   std::optional<Epoch> expected_epoch = {};
   // For a client that repeats its command at any member (quorate/client_session.h). The record applies once, however
   // often it is written with this id, and each write gets the first one's result. The session comes from
-  // QuorumMember::OpenSession; once it has expired, the write fails with kSessionExpired. An error's "not applied"
-  // covers only this call, not earlier ones with the same id.
+  // QuorumMember::OpenSession; once it has expired, the write fails with kSessionExpired. Another record under a used
+  // id fails with kInvalidArgument. An error's "not applied" covers only this call, not earlier ones with the same id.
   std::optional<ProposalId> id = {};
 };
 

@@ -61,11 +61,11 @@ void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, Clock
   if (request.kind == KeyRequest::Kind::kLeader)
     return std::move(reply)(service::EncodeLeader(quorum::LeaderKnownTo(node).value_or(LeaderHint())));
   if (request.kind == KeyRequest::Kind::kWrite) {
-    return node.Propose(std::move(request.proposal),
-                        [reply = std::move(reply)](const absl::StatusOr<Proposed>& result) mutable {
-                          if (!result.ok()) return std::move(reply)(AsErrorOfPartition(result.status()));
-                          std::move(reply)(EncodeKeyResult(result));
-                        });
+    return quorum::ProposeKeepingMarks(node, std::move(request.proposal),
+                                       [reply = std::move(reply)](const absl::StatusOr<Proposed>& result) mutable {
+                                         if (!result.ok()) return std::move(reply)(AsErrorOfPartition(result.status()));
+                                         std::move(reply)(EncodeKeyResult(result));
+                                       });
   }
   if (const absl::Status joined = service::CheckHasJoined(node, replica->leader().epoch); !joined.ok())
     return std::move(reply)(AsErrorOfPartition(joined));

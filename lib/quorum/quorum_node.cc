@@ -17,6 +17,7 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/calls/known_leader.h"
+#include "quorum/calls/refusals.h"
 #include "quorum/engine.h"
 #include "quorum/host_node.h"
 
@@ -212,6 +213,13 @@ class Handle final : public Recognizable<Handle, QuorumNode> {
 
   absl::Status Start() override { return node_->Start(); }
   void Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override {
+    if (!done || proposal.records.size() != 1) return ProposeKeepingMarks(std::move(proposal), std::move(done));
+    ProposeKeepingMarks(std::move(proposal), [done = std::move(done)](absl::StatusOr<Proposed> proposed) mutable {
+      FailIfRefused(&proposed);
+      std::move(done)(std::move(proposed));
+    });
+  }
+  void ProposeKeepingMarks(Proposal proposal, ProposalDone done) const {
     node_->Propose(std::move(proposal), std::move(done));
   }
   void ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) override {
@@ -311,6 +319,12 @@ std::optional<LeaderHint> LeaderKnownTo(const QuorumNode& node) {
   if (own == nullptr) return std::nullopt;
   const Leadership newest = own->leadership();
   return LeaderHint{newest.leader, newest.epoch, newest.endpoint};
+}
+
+void ProposeKeepingMarks(QuorumNode& node, Proposal proposal, ProposalDone done) {
+  const Handle* const own = Handle::Recognize(&node);
+  if (own == nullptr) return node.Propose(std::move(proposal), std::move(done));
+  own->ProposeKeepingMarks(std::move(proposal), std::move(done));
 }
 
 void HeedLeadership(QuorumNode& node, LeadershipListener listener) {

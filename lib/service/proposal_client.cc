@@ -18,6 +18,7 @@
 #include <atomic>
 #include <list>
 #include <mutex>
+#include <type_traits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -229,7 +230,7 @@ void ProposalClientImpl::ProposeAll(std::vector<std::string> records, const Prop
     return BeginWrite({.records = std::move(records),
                        .terms = {.frees_space = options.frees_space, .expected_epoch = options.expected_epoch},
                        .timeout = options.timeout,
-                       .done = std::move(done)});
+                       .done = service::WithRefusalAsError(std::move(done))});
   }
   auto call = std::make_shared<Call>();
   call->texts = std::move(records);
@@ -462,6 +463,9 @@ void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration l
 template <typename Result>
 void ProposalClientImpl::OnResult(const Try& attempt, absl::StatusOr<Result> result) {
   Call& call = *attempt.call;
+  if constexpr (std::is_same_v<Result, Proposed>) {
+    if (!call.id.has_value()) quorum::FailIfRefused(&result);  // a server of release 1.1 only marks it
+  }
   if (!options_.cluster_name.empty() && absl::IsUnimplemented(result.status()) &&
       !DetailOf(result.status()).has_value()) {
     result = MakeError(Reason::kWrongCluster, Outcome::kNotApplied,

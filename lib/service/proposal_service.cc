@@ -10,6 +10,8 @@
 #include "net/tls_context.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorum/calls/refusals.h"
+#include "service/client/call_errors.h"
 #include "service/client/socket_links.h"
 #include "service/member/queries.h"
 #include "service/proposal_codec.h"
@@ -44,7 +46,9 @@ void HandlePropose(ServiceCore& core, const RpcRequest& request, RpcReply reply)
   submission.frees_space = proposal.frees_space;
   submission.host_version = proposal.host_version;
   submission.caller = request.principal;
-  core.Submit(std::move(submission), [reply = std::move(reply)](absl::StatusOr<Proposed> result) mutable {
+  const bool keeps_marks = service::DecodesRefusals(proposal.proposal_id);
+  core.Submit(std::move(submission), [keeps_marks, reply = std::move(reply)](absl::StatusOr<Proposed> result) mutable {
+    if (!keeps_marks) quorum::FailIfRefused(&result);
     result.ok() ? std::move(reply)(service::EncodeProposed(*result)) : std::move(reply)(result.status());
   });
 }

@@ -12,6 +12,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/calls/known_leader.h"
+#include "quorum/calls/refusals.h"
 #include "security/principal.h"
 #include "service/client/call_errors.h"
 #include "service/member/queries.h"
@@ -231,9 +232,9 @@ void ServiceCore::ProposeHere(uint64_t id, Submission submission) {
   proposal.id = submission.proposal_id;
   proposal.frees_space = submission.frees_space;
   proposal.host_version = submission.host_version;
-  options_.node->Propose(std::move(proposal), [self = shared_from_this(), id](absl::StatusOr<Proposed> result) {
-    self->Finish(id, std::move(result));
-  });
+  quorum::ProposeKeepingMarks(
+      *options_.node, std::move(proposal),
+      [self = shared_from_this(), id](absl::StatusOr<Proposed> result) { self->Finish(id, std::move(result)); });
   gate_.Leave();
 }
 

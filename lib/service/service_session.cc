@@ -5,6 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/calls/refusals.h"
+#include "service/client/call_errors.h"
 #include "service/service_core.h"
 
 namespace quorate::service {
@@ -90,6 +92,7 @@ size_t ServiceSession::SubmitFrom(size_t first) {
     group.parts.push_back({proposal.id, proposal.record_count});
     group.bytes += proposal.bytes;
   }
+  group.keeps_marks = DecodesRefusals(head.proposal_id);
   submission.proposals = group.parts.size();
   submission.bytes = group.bytes;
   submission.timeout = TimeoutOf(head.timeout_ms);
@@ -136,8 +139,13 @@ void ServiceSession::AppendAnswers(const Group& group, const absl::StatusOr<Prop
     size_t bytes = kAnswerHint;
     for (const std::string& text : own) bytes += text.size() + 8;
     std::string* const out = queue_.Open(bytes);
-    bytes <= kResultBytesMax ? AppendStreamProposed(part.id, offset, result->epoch, own, out)
-                             : AppendStreamFailed(part.id, EncodeTooLarge(bytes), out);
+    if (const absl::Status refusal = group.keeps_marks ? absl::OkStatus() : quorum::RefusalOf(own); !refusal.ok()) {
+      AppendStreamFailed(part.id, EncodeStatus(refusal), out);
+    } else if (bytes > kResultBytesMax) {
+      AppendStreamFailed(part.id, EncodeTooLarge(bytes), out);
+    } else {
+      AppendStreamProposed(part.id, offset, result->epoch, own, out);
+    }
     queue_.Appended();
     offset += static_cast<int64_t>(part.records);
   }

@@ -47,6 +47,7 @@ class ServiceSession final : public transport::ByteStreamHandler, public std::en
     };
     std::vector<Part> parts;
     size_t bytes = 0;
+    bool keeps_marks = false;  // see DecodesRefusals
   };
   // What is to be done with the stream when the lock is released.
   struct Actions {

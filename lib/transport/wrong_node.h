@@ -21,6 +21,7 @@ inline constexpr absl::Duration kRedialInterval = absl::Milliseconds(500);
 inline bool MayBeWrongNode(const absl::Status& response) {
   if (response.ok()) return false;
   const Reason reason = ReasonOf(response);
+  if (reason == Reason::kRefused) return false;  // its code is the application's
   return reason == Reason::kNotLeader || reason == Reason::kNoLeader || reason == Reason::kHalted ||
          reason == Reason::kWrongCluster || reason == Reason::kWrongReplica || reason == Reason::kInvalidArgument ||
          absl::IsUnimplemented(response);

@@ -12,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
+#include "base/restated.h"
 #include "quorate/status.h"
 #include "quorum/calls/refusals.h"
 #include "quorum/quorum_cluster.h"
@@ -397,15 +398,16 @@ TEST_CASE("An empty member doesn't judge an old refusal again", "[quorum][releas
 
 TEST_CASE("A refusal reaches its caller, also at a repetition after a restart", "[quorum][releases]") {
   ReleasesCluster cluster({{"100"}});
+  const StatusDetail refused{.reason = Reason::kRefused, .outcome = Outcome::kNotApplied};
   for (const int id : {1, 2, 3})
-    CHECK(cluster.Write(id, "-1") == MakeError(Reason::kRefused, Outcome::kNotApplied, "no debts"));
+    CHECK(cluster.Write(id, "-1") == MakeRefusal(absl::StatusCode::kOutOfRange, refused, "no debts"));
   const SessionId session = OpenSessionAt(cluster, cluster.AwaitLeader()).value();
   for (int attempt = 0; attempt < 2; ++attempt) {
     const Proposed both = ProposeWithId(cluster, cluster.AwaitLeader(), {"-1", "1"}, {session, 1, 0}).value();
     CHECK(ResultOrRefusal(both.results.at(0)).status().message() == "no debts");
     CHECK(ResultOrRefusal(both.results.at(1)).value() == "101");
     std::string lookalike = both.results.at(0);
-    EncodeRefusal(absl::OkStatus(), &lookalike);
+    EncodeRefusal(absl::OkStatus(), kQuorumLevelMax, &lookalike);
     CHECK(ResultOrRefusal(lookalike).value() == both.results.at(0));
     cluster.Roll({{"100"}});
   }

@@ -16,6 +16,8 @@ absl::Status Tally::Apply(absl::Span<const CommittedRecord> records) {
   for (const CommittedRecord& record : records) {
     ++count_;
     ++times_[std::string(record.data)];
+    if (int code = 0; absl::StartsWith(record.data, "refuse ") && absl::SimpleAtoi(record.data.substr(7), &code))
+      *record.refusal = absl::Status(static_cast<absl::StatusCode>(code), "as asked");
     if (record.result == nullptr) continue;
     int size = 0;
     if (absl::StartsWith(record.data, "big ") && absl::SimpleAtoi(record.data.substr(4), &size)) {

@@ -21,7 +21,8 @@
 namespace quorate::service_test {
 
 // Counts what it is given. The result of a record is "N:value", N the number of records so far; that of "big SIZE" is
-// as large as it says. A query for a value is answered with how often it was applied.
+// as large as it says. "refuse CODE" is counted and refused. A query for a value is answered with how often it was
+// applied.
 class Tally final : public StateMachine {
  public:
   absl::Status Apply(absl::Span<const CommittedRecord> records) override;

@@ -94,19 +94,25 @@ absl::Status Applier::FlushAtMarks() {
   return absl::OkStatus();
 }
 
+int16_t Applier::LevelAfter(const Batch& batch) const {
+  if (raft::CarriesData(batch)) return level_;
+  const auto sets = raft::VoterSetsIn(batch);
+  return sets.ok() && !sets->empty() ? sets->back().second.notes().level : level_;
+}
+
 // M-112: the time is the highest stamp since the level's record. Snapshots and a database's note store it, so it is a
 // function of the log. Before that record they store the last stamp, as earlier releases do.
 void Applier::AdvanceTime(const Batch& batch) {
   const int64_t stamp_ms = batch.header().append_time_ms;
-  added_time_ms_ = keeps_time_ ? std::max(added_time_ms_, stamp_ms) : stamp_ms;
-  if (raft::CarriesData(batch)) return;
-  const auto sets = raft::VoterSetsIn(batch);
-  if (sets.ok() && !sets->empty()) keeps_time_ = sets->back().second.notes().level >= kAnyMemberLevel;
+  added_time_ms_ = level_ >= kAnyMemberLevel ? std::max(added_time_ms_, stamp_ms) : stamp_ms;
+  level_ = LevelAfter(batch);
 }
 
 absl::Status Applier::Add(const Batch& batch, absl::Span<const ProposalWaiterPtr> waiters) {
   if (HasVersionRecord(batch)) return ApplyVersionRecord(batch);
-  if (!records_.empty() && records_.size() + batch.record_count() > call_size_.records()) {
+  // A flush encodes its refusals for one level, which must not depend on how records are grouped into calls.
+  if (!records_.empty() &&
+      (records_.size() + batch.record_count() > call_size_.records() || LevelAfter(batch) != level_)) {
     if (absl::Status flushed = Flush(); !flushed.ok()) return flushed;
     parts_.owner->BetweenCalls(applied_.end, /*is_inside_batch=*/false);
   }
@@ -151,12 +157,14 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
     }
     if (proposal.id.has_value()) {
       if (waiting != nullptr && proposal.id->session == kDigestMarkSession) marks_.push_back(proposal.id->sequence);
-      if (std::optional<absl::StatusOr<Proposed>> response = sessions_.Admit(*proposal.id, proposal.offset)) {
+      std::optional<uint32_t> checksum;
+      if (level_ >= kProposalChecksumsLevel) checksum = ChecksumOfRecords(proposal.records);
+      if (std::optional<absl::StatusOr<Proposed>> response = sessions_.Admit(*proposal.id, proposal.offset, checksum)) {
         if (waiting != nullptr) skipped_.emplace(proposal.offset, Skipped{*proposal.id, *std::move(response)});
         skipped_records += proposal.records.size();
         continue;
       }
-      sessions_.Remember(*proposal.id, {proposal.offset, batch.epoch()});
+      sessions_.Remember(*proposal.id, {proposal.offset, batch.epoch()}, checksum);
       if (waiting == nullptr) sessions_.KeepResults(*proposal.id, parts_.database->TakeResults(proposal.offset));
     }
     if (waiting == nullptr) continue;
@@ -172,7 +180,7 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
 }
 
 absl::Time Applier::AddedTime() const {
-  return keeps_time_ && added_time_ms_ > 0 ? absl::FromUnixMillis(added_time_ms_) : absl::InfinitePast();
+  return level_ >= kAnyMemberLevel && added_time_ms_ > 0 ? absl::FromUnixMillis(added_time_ms_) : absl::InfinitePast();
 }
 
 void Applier::AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results) {
@@ -289,7 +297,7 @@ void Applier::ReportVersions(std::vector<Offset> refused, Offset replaced_at) {
 void Applier::NoteRefusals() {
   std::vector<Offset> refused;
   for (const CommittedRecord& record : records_) {
-    if (record.result != nullptr) EncodeRefusal(*record.refusal, record.result);
+    if (record.result != nullptr) EncodeRefusal(*record.refusal, level_, record.result);
     if (record.refusal->ok()) continue;
     *record.refusal = absl::OkStatus();
     if (versions_.migrations == 0) continue;
@@ -447,7 +455,7 @@ absl::Status Applier::Load(const SnapshotToLoad& snapshot) {
   }
   applied_ = snapshot.position;
   append_time_ms_ = added_time_ms_ = snapshot.append_time_ms;
-  keeps_time_ = raft::VoterSet(snapshot.records->head().voters).notes().level >= kAnyMemberLevel;
+  level_ = raft::VoterSet(snapshot.records->head().voters).notes().level;
   return absl::OkStatus();
 }
 

@@ -112,6 +112,7 @@ class Applier {
   [[nodiscard]] bool is_resuming() const { return applied_.end < stored_.end; }
   absl::Status AddChunk(const CommittedChunk& chunk);
   absl::Status Add(const Batch& batch, absl::Span<const ProposalWaiterPtr> waiters);
+  [[nodiscard]] int16_t LevelAfter(const Batch& batch) const;
   void AdvanceTime(const Batch& batch);
   absl::Status FlushAtMarks();
   absl::Status ApplyVersionRecord(const Batch& batch);
@@ -150,7 +151,7 @@ class Applier {
   std::map<Offset, Skipped> skipped_;
   LogPosition added_;
   int64_t added_time_ms_ = 0;
-  bool keeps_time_ = false;  // the log has reached the level at which its time never falls
+  int16_t level_ = 0;  // the quorum's, as of the last batch that was added
   std::vector<uint64_t> marks_;
 };
 

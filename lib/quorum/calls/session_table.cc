@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "base/little_endian.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -16,10 +17,11 @@ namespace quorate::quorum {
 namespace {
 
 // Each snapshot record begins with one of these tags. A session is stored as one kSessionTag record, followed by one
-// kAppliedTag record for each of its proposals.
+// kAppliedTag or kChecksummedTag record for each of its proposals.
 constexpr uint8_t kSessionTag = 0;
 constexpr uint8_t kAppliedTag = 1;
 constexpr uint8_t kVersionsTag = 2;
+constexpr uint8_t kChecksummedTag = 3;
 
 constexpr size_t kResultOverheadBytes = 32;
 
@@ -44,12 +46,13 @@ size_t ResultBytesOf(const Proposed& response) {
 }
 
 // A gathering session's results can exceed a snapshot's record, and then go on in records with the same beginning.
-void EncodeApplied(uint64_t sequence, const Proposed& response, std::vector<std::string>* records) {
+void EncodeApplied(uint64_t sequence, const AppliedProposal& response, std::vector<std::string>* records) {
   std::string out;
-  AppendLittleEndian(kAppliedTag, &out);
+  AppendLittleEndian(response.checksum.has_value() ? kChecksummedTag : kAppliedTag, &out);
   AppendLittleEndian(sequence, &out);
   AppendLittleEndian(response.base_offset.value(), &out);
   AppendLittleEndian(response.epoch.value(), &out);
+  if (response.checksum.has_value()) AppendLittleEndian(*response.checksum, &out);
   const size_t head_bytes = out.size();
   for (const std::string& result : response.results) {
     if (out.size() > 2 * limits::kSessionResultBytesMax)
@@ -62,6 +65,17 @@ void EncodeApplied(uint64_t sequence, const Proposed& response, std::vector<std:
 
 }  // namespace
 
+uint32_t ChecksumOfRecords(absl::Span<const absl::string_view> records) {
+  uint32_t crc = 0;
+  std::string length;
+  for (const absl::string_view record : records) {
+    length.clear();
+    AppendLittleEndian(static_cast<uint32_t>(record.size()), &length);
+    crc = ExtendCrc32c(ExtendCrc32c(crc, length), record);
+  }
+  return crc;
+}
+
 bool SessionTable::Open(SessionId id, Offset offset, uint32_t sessions_max) {
   if (sessions_.contains(id.offset)) return false;
   Add({.id = id, .last_used = offset});
@@ -69,7 +83,8 @@ bool SessionTable::Open(SessionId id, Offset offset, uint32_t sessions_max) {
   return true;
 }
 
-std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id, Offset offset) {
+std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id, Offset offset,
+                                                            std::optional<uint32_t> checksum) {
   const auto found = sessions_.find(id.session.offset);
   if (found == sessions_.end() || found->second.id != id.session) {
     return MakeError(Reason::kSessionExpired, Outcome::kNotApplied,
@@ -96,6 +111,12 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
   const Proposed& response = applied->second;
   if (Gathers(id.session) && response.base_offset == kNeverApplied)
     return MakeError(Reason::kRefused, Outcome::kNotApplied, "the proposal's caller has withdrawn it");
+  if (const std::optional<uint32_t> first = applied->second.checksum; first && checksum && first != checksum) {
+    return MakeError(
+        Reason::kInvalidArgument, Outcome::kNotApplied,
+        absl::StrCat("the number ", id.sequence, " of this session has been used for other records, at offset ",
+                     response.base_offset.value(), ": a retry needs the same bytes, and a new command a new number"));
+  }
   if (response.results.empty() || std::ranges::any_of(response.results, IsOversized))
     return ResultsWereDropped(response.base_offset);
   return response;
@@ -113,8 +134,8 @@ absl::StatusOr<Proposed> SessionTable::AnswerInquiry(const Session& session, con
   return Proposed{offset, response.epoch, {response.results[index]}};
 }
 
-void SessionTable::Remember(const ProposalId& id, const Proposed& response) {
-  Keep(&sessions_.at(id.session.offset), id.sequence, {response.base_offset, response.epoch});
+void SessionTable::Remember(const ProposalId& id, const Proposed& response, std::optional<uint32_t> checksum) {
+  Keep(&sessions_.at(id.session.offset), id.sequence, {{response.base_offset, response.epoch}, checksum});
   // Expire the least recently used sessions until the number of remembered proposals is within the limit. This never
   // expires the current proposal's session: that session is the most recently used one, and a single session can't hold
   // enough proposals to exceed the limit.
@@ -152,7 +173,7 @@ SessionTable::Session* SessionTable::Add(Session session) {
   return added;
 }
 
-void SessionTable::Keep(Session* session, uint64_t sequence, Proposed response) {
+void SessionTable::Keep(Session* session, uint64_t sequence, AppliedProposal response) {
   const auto [at, is_new] = session->applied.emplace(sequence, std::move(response));
   if (!is_new) return;
   ++proposals_;
@@ -224,11 +245,12 @@ absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count, std::s
     } else if (tag == kVersionsTag && versions != nullptr) {
       *versions = std::string((*record)->substr(1));
       is_valid = true;
-    } else if (tag == kAppliedTag && session != nullptr) {
+    } else if ((tag == kAppliedTag || tag == kChecksummedTag) && session != nullptr) {
       const auto sequence = in.Take<uint64_t>();
-      Proposed response;
+      AppliedProposal response;
       response.base_offset = Offset(in.Take<int64_t>());
       response.epoch = Epoch(in.Take<int32_t>());
+      if (tag == kChecksummedTag) response.checksum = in.Take<uint32_t>();
       while (in.ok() && !in.AtEnd()) {
         response.results.emplace_back(in.TakeString<uint32_t>(limits::kSessionResultBytesMax));
       }

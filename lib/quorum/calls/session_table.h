@@ -32,6 +32,14 @@
 
 namespace quorate::quorum {
 
+// From this quorum level on, a session keeps a checksum of each proposal's records.
+inline constexpr int16_t kProposalChecksumsLevel = 7;
+uint32_t ChecksumOfRecords(absl::Span<const absl::string_view> records);
+
+struct AppliedProposal : Proposed {
+  std::optional<uint32_t> checksum = {};  // unset below kProposalChecksumsLevel
+};
+
 class SessionTable {
  public:
   // Adds a session. If there are then more than `sessions_max` sessions, the least recently used ones expire.
@@ -40,8 +48,9 @@ class SessionTable {
   bool Open(SessionId id, Offset offset, uint32_t sessions_max);
   // Checks the proposal that the log has at `offset`. Returns nullopt if it is new; the caller then applies it and
   // calls Remember. Otherwise the caller skips the proposal, and responds with the returned value.
-  std::optional<absl::StatusOr<Proposed>> Admit(const ProposalId& id, Offset offset);
-  void Remember(const ProposalId& id, const Proposed& response);
+  std::optional<absl::StatusOr<Proposed>> Admit(const ProposalId& id, Offset offset,
+                                                std::optional<uint32_t> checksum = {});
+  void Remember(const ProposalId& id, const Proposed& response, std::optional<uint32_t> checksum = {});
   // Adds the results to a proposal that was remembered without them, unless the table has forgotten it since.
   void KeepResults(const ProposalId& id, std::vector<std::string> results);
   // Visits the proposals at `from` or later whose results are kept.
@@ -64,13 +73,14 @@ class SessionTable {
   struct Session {
     SessionId id = {};
     Offset last_used = {};
-    uint64_t settled_below = 0;                 // the client has stopped waiting for all lower sequence numbers
-    std::map<uint64_t, Proposed> applied = {};  // keyed by sequence number; DropResults may clear Proposed::results
+    uint64_t settled_below = 0;  // the client has stopped waiting for all lower sequence numbers
+    std::map<uint64_t, AppliedProposal> applied =
+        {};  // keyed by sequence number; DropResults may clear Proposed::results
   };
 
   absl::StatusOr<Proposed> AnswerInquiry(const Session& session, const ProposalId& id);
   Session* Add(Session session);
-  void Keep(Session* session, uint64_t sequence, Proposed response);
+  void Keep(Session* session, uint64_t sequence, AppliedProposal response);
   void DropResults(Proposed* response);
   void ForgetBelow(Session* session, uint64_t sequence);
   void ExpireOldest();

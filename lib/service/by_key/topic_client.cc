@@ -53,7 +53,7 @@ class TopicClient final : public ProposalClient {
                    .records = std::move(records),
                    .timeout = options.timeout,
                    .frees_space = options.frees_space,
-                   .done = std::move(done)});
+                   .done = WithRefusalAsError(std::move(done))});
   }
 
   void Read(std::string /*query*/, absl::Duration /*timeout*/, AnswerDone done) override {

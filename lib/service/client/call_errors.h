@@ -21,6 +21,7 @@
 #include "quorate/status.h"
 #include "quorate/write_options.h"
 #include "quorum/calls/call_rules.h"
+#include "quorum/calls/gathering.h"
 #include "quorum/calls/refusals.h"
 
 namespace quorate::service {
@@ -81,6 +82,20 @@ inline auto WithResultOrRefusal(WriteDone done) {
     quorum::HeedRefusal(&written);
     done(std::move(written));
   };
+}
+
+// For a client's Propose.
+inline auto WithRefusalAsError(absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) {
+  return [done = std::move(done)](absl::StatusOr<Proposed> proposed) mutable {
+    quorum::FailIfRefused(&proposed);
+    std::move(done)(std::move(proposed));
+  };
+}
+
+// Whether a server leaves a refusal marked, instead of failing the proposal. The caller of a gathering session decodes
+// it. It would take an error for that of one attempt, and so report an unknown outcome after a lost one.
+inline bool DecodesRefusals(const std::optional<ProposalId>& id) {
+  return id.has_value() && quorum::Gathers(id->session);
 }
 
 // Marks the error of an application's query as its answer. Without a detail, a client would take the error for a broken

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 #include "quorum/apply/local_call.h"
+#include "quorum/calls/refusals.h"
 
 namespace quorate::testing::simulator {
 namespace {
@@ -169,7 +170,8 @@ void Clients::Send(size_t index, absl::Duration timeout) {
       proposal.records = {call.call.record};
       proposal.timeout = timeout;
       proposal.id = call.id;
-      process->Propose(std::move(proposal), [this, index](absl::StatusOr<Proposed> result) {
+      // The checks need a refused record's offset too.
+      quorum::ProposeKeepingMarks(*process, std::move(proposal), [this, index](absl::StatusOr<Proposed> result) {
         if (result.ok()) {
           calls_[index].offset = result->base_offset;
           const absl::StatusOr<std::string> answer = ResultOrRefusal(std::move(result->results.at(0)));

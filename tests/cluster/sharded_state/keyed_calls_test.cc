@@ -32,6 +32,10 @@ constexpr absl::Duration kPatience = absl::Seconds(60);
 struct Counts : StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     for (const CommittedRecord& record : records) {
+      if (record.data == "refuse") {
+        *record.refusal = absl::UnavailableError("sold out");
+        continue;
+      }
       const int count = ++counts[std::string(record.data)];
       if (record.result != nullptr) *record.result = absl::StrCat(count);
     }
@@ -361,6 +365,18 @@ TEST_CASE_METHOD(Counters, "Calls by key and clients refuse a write's epoch and 
     }
   }
   CHECK(Shown(WriteFrom(*keyed, "a")) == "1");
+}
+
+TEST_CASE_METHOD(Counters, "A refusal fails each kind of call by key, with its code", "[keyed_calls]") {
+  ClusterMember& member = Open(Options(1, 1));
+  const auto client = ProposalClient::Create({.servers = {controller}, .topic = "counts"}).value();
+  for (const Reply& reply : {member.Write("counts", "a", "refuse", {.timeout = kPatience}),
+                             client->WriteByKey("a", "refuse", {.timeout = kPatience}), WriteFrom(*client, "refuse")}) {
+    INFO(Shown(reply));
+    CHECK(absl::IsUnavailable(reply.status()));
+    CHECK(ReasonOf(reply.status()) == Reason::kRefused);
+    CHECK(OutcomeOf(reply.status()) == Outcome::kNotApplied);
+  }
 }
 
 TEST_CASE_METHOD(Counters, "A topic with state machines is checked at Open", "[keyed_calls]") {

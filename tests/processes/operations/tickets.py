@@ -131,6 +131,10 @@ def check_python_client(service: Service, protos: str) -> None:
     client = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1,
                               env=os.environ | {"PYTHONPATH": str(service.folder), "no_grpc_proxy": "127.0.0.1"})
     service.commands.append(client)
+    client.stdin.write("cheat\n")
+    expect(client.stdout.readline(), "UNIMPLEMENTED: the only command")
+    log_end = re.findall(r"\nquorate_quorum_log_end_offset (\d+)", service.get(service.leader(), "/metrics"))[0]
+    require(int(log_end) < 100, "the client has repeated a refused record")
     drawn = 0
     for fault in (signal.SIGTERM, signal.SIGKILL, signal.SIGSTOP):
         leader = service.leader()
