@@ -19,8 +19,6 @@ class Database : public quorate::SqliteStateMachine {
   // Call it on the apply thread. It takes a view, and returns the function that reads it while writes go on. Like a
   // record, that answers with a line for each row and then "ok", or with "error: …".
   absl::StatusOr<quorate::QueryAnswer> Query(absl::string_view text);
-  // A comparison of the replicas doesn't hold up writes either.
-  absl::StatusOr<quorate::DeferredAnswer> CaptureDigestForComparison() override { return DigestFromView(); }
 
  private:
   absl::Status ApplyRecord(const quorate::CommittedRecord& record) override;

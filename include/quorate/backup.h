@@ -34,6 +34,9 @@ struct BackupInfo {
   // A program that restores it needs this QuorumOptions::host_version, and so many migrations.
   int32_t host_version = 0;
   int32_t migrations = 0;
+  // A majority of the voters had the same state just before (DiskStateMachine::CaptureDatabaseDigest). False if none
+  // answered or agreed in time, and for a sole voter or a state without that digest.
+  bool is_confirmed = false;
   friend bool operator==(const BackupInfo&, const BackupInfo&) = default;
 };
 

@@ -9,7 +9,7 @@
 //   options.disk_state_machine = &database;   // QuorumMemberOptions or QuorumDependencies, instead of state_machine
 //
 // Calls come from one thread at a time, and may block. An error or an exception halts the node, except in Checkpoint,
-// ProbeDatabaseFiles and CheckRoomForMigration. quorate/testing/disk_state_machine_conformance.h tests an
+// ProbeDatabaseFiles, CheckRoomForMigration and the digests. quorate/testing/disk_state_machine_conformance.h tests an
 // implementation.
 #ifndef QUORATE_DISK_STATE_MACHINE_H_
 #define QUORATE_DISK_STATE_MACHINE_H_
@@ -94,6 +94,13 @@ class DiskStateMachine : public StateMachine {
   // with `cause`. The node calls it when it shuts down, and when its disk reaches the reserve. Unlike the other calls,
   // it may come from any thread, also beside them. It must not wait for a view's holder.
   virtual void RevokeDatabaseViews(const absl::Status& /*cause*/) {}
+
+  // If true, the members compare CaptureDatabaseDigest by themselves: after a member's start, before a copy or a
+  // backup, and daily. Asked once, after the first Open.
+  [[nodiscard]] virtual bool has_database_digest() const { return false; }
+  // Takes a view, and returns the function that computes a checksum of all data from it. Null: there is no view now.
+  // If the members' checksums differ, QuorumNode::CompareReplicas follows, and only that judges a member.
+  virtual absl::StatusOr<DeferredAnswer> CaptureDatabaseDigest() { return DeferredAnswer(); }
 
   // Asked once, before the first Open. The leader puts each migration into the log once all voters have it.
   [[nodiscard]] virtual DatabaseProgram DescribeDatabaseProgram() const { return {}; }

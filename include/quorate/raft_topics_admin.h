@@ -69,7 +69,8 @@ struct TopicBackupInfo {
   int32_t partitions = 0;
   int16_t replicas = 0;
   uint64_t bytes = 0;
-  absl::Time created = {};  // when the backup began
+  absl::Time created = {};           // when the backup began
+  int32_t confirmed_partitions = 0;  // those with BackupInfo::is_confirmed
 };
 
 struct TopicBackupOptions {

@@ -79,6 +79,11 @@ class RocksDbStateMachine : public DiskStateMachine {
   void RevokeDatabaseViews(const absl::Status& cause) override;
   // A checksum of all keys and values in all column families. It reads the whole database.
   absl::StatusOr<std::string> DigestForComparison() override;
+  // DigestFromView, unless you override DigestForComparison.
+  absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override;
+  // False if compactions change the data.
+  [[nodiscard]] bool has_database_digest() const override;
+  absl::StatusOr<DeferredAnswer> CaptureDatabaseDigest() override { return DigestFromView(); }
 
  protected:
   // As StateMachine::Apply, for one record. The writes of a refused record are undone. A read that meets damage or a
@@ -95,8 +100,7 @@ class RocksDbStateMachine : public DiskStateMachine {
   absl::Status DeleteIn(absl::string_view family, absl::string_view key);
   absl::Status DeleteRangeIn(absl::string_view family, absl::string_view first, absl::string_view end);
 
-  // Return this from CaptureDigestForComparison, and a comparison doesn't hold up Apply. It gives the bytes of this
-  // class's DigestForComparison.
+  // The bytes of this class's DigestForComparison, from a view.
   absl::StatusOr<DeferredAnswer> DigestFromView();
 
  private:

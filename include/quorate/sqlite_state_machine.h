@@ -123,6 +123,10 @@ class SqliteStateMachine : public DiskStateMachine {
   absl::Status ApplyLoggedMigration(const LoggedMigration& migration) override;
   // Reads the schema and all rows.
   absl::StatusOr<std::string> DigestForComparison() override;
+  // DigestFromView, unless you override DigestForComparison.
+  absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override;
+  [[nodiscard]] bool has_database_digest() const override { return true; }
+  absl::StatusOr<DeferredAnswer> CaptureDatabaseDigest() override { return DigestFromView(); }
 
  protected:
   // As StateMachine::Apply, for one record. Its transaction is shared with other records. In a program with migrations,
@@ -133,8 +137,8 @@ class SqliteStateMachine : public DiskStateMachine {
   virtual absl::Status ApplyRecord(const CommittedRecord& record) = 0;
   // Opens that transaction, unless it is open. A LoadSnapshot calls this first.
   absl::Status Begin();
-  // Return this from CaptureDigestForComparison, and a comparison doesn't hold up Apply. It gives the bytes of this
-  // class's DigestForComparison, and may call the functions of `set_up` on another thread.
+  // The bytes of this class's DigestForComparison, from a view. It may call the functions of `set_up` on another
+  // thread.
   absl::StatusOr<DeferredAnswer> DigestFromView();
 
  private:

@@ -18,5 +18,5 @@ quorate_room(quorum
           comparison/digest_taker.cc readers/reader_pool.cc readers/readers.cc
   COLD_SOURCES recovery/quorum_recovery.cc recovery/new_quorum.cc recovery/backup_files.cc recovery/backup_taker.cc
           recovery/prepared_restore.cc repair/covered_damage.cc disk/directory_role.cc membership/own_endpoints.cc
-          membership/roll_call.cc health/lead_bars.cc
+          membership/roll_call.cc health/lead_bars.cc comparison/routine_comparisons.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

@@ -456,6 +456,7 @@ void Engine::Flush() {
     UpdateLeadership();
     catch_up_.AfterEvents();
     any_member_.lag().AfterEvents(catch_up_);
+    any_member_.routine_comparisons().AfterEvents(catch_up_.is_done());
     health_.AfterEvents();
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());

@@ -27,6 +27,8 @@ constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
 constexpr absl::Duration kProbePeriod = absl::Seconds(1);
 // A backup's timeout is sized for its copy, and is far too long to wait for a leader.
 constexpr absl::Duration kBackupBarrierMax = absl::Seconds(30);
+// The quorum lacks a replica for as long as a copy waits for its comparison.
+constexpr absl::Duration kComparisonBeforeCopyMax = absl::Minutes(30);
 
 absl::Status StatusOf(const absl::Status& result) { return result; }
 template <typename T>
@@ -94,7 +96,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
           [this](absl::string_view what, absl::FunctionRef<void()> call) { CallHost(what, call); },
           [this]() -> ProblemList& { return engine_->problems(); },
           [this](LeadBar bar, bool holds) { SetLeadBar(bar, holds); }),
-      digests_({state_machine_, options.digest, &host_, &abandoned_, &readers_}),
+      digests_({state_machine_, options.digest, &host_, &abandoned_, &readers_, dependencies.disk_state_machine}),
       backups_(options, dependencies),
       restore_(options.cluster_id, dependencies.snapshots.get(), dependencies.disk_state_machine != nullptr),
       soundness_(restore_.files() != nullptr ? Soundness(restore_.files(), restore_.directory())
@@ -177,6 +179,8 @@ absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
   };
   engine_->RunOnStrand(
       [this, shorten, check_room] { engine_->any_member().programs().SetProgram(&program_, shorten, check_room); });
+  if (end.ok() && digests_.HasDatabaseDigest())
+    engine_->RunOnStrand([this] { engine_->any_member().routine_comparisons().Enable(); });
   if (end.ok() && *end == Offset(0)) soundness_.Replaced(Offset(0));
   // Stale reads see the database already, and a repair may delay Resume for long.
   ShowDatabase();
@@ -368,13 +372,18 @@ void HostNode::Backup(const std::string& directory, absl::Duration timeout,
   const std::optional<uint64_t> begun = backups_.Begin(
       directory, timeout, Completing("a backup's completion", timeout, Outcome::kUnknown, std::move(done)));
   if (!begun.has_value()) return;
-  engine_->ReadBarrier(std::min(timeout, kBackupBarrierMax),
-                       [this, number = *begun](const absl::StatusOr<Offset>& barrier) {
-                         if (!barrier.ok()) return backups_.Write(number, {}, barrier.status());
-                         CaptureForPeer([this, number, history = history_](absl::StatusOr<CapturedState> captured) {
-                           backups_.Write(number, history, std::move(captured));
-                         });
-                       });
+  const auto capture = [this, number = *begun](const absl::StatusOr<bool>& is_confirmed) {
+    if (!is_confirmed.ok()) return backups_.Write(number, {}, is_confirmed.status());
+    CaptureIfSound([this, number, history = history_, confirmed = *is_confirmed](absl::StatusOr<CapturedState> state) {
+      backups_.Write(number, history, std::move(state), confirmed);
+    });
+  };
+  // Most of the time is for the copy, which reads, writes and verifies what a digest only reads.
+  const auto compare = [this, capture, patience = timeout / 3](const absl::StatusOr<Offset>& barrier) {
+    if (!barrier.ok()) return capture(barrier.status());
+    engine_->any_member().routine_comparisons().BeforeCopy(patience, capture);
+  };
+  engine_->ReadBarrier(std::min(timeout, kBackupBarrierMax), compare);
 }
 
 template <typename Value>
@@ -490,6 +499,13 @@ void HostNode::Capture(CaptureDone done) {
 }
 
 void HostNode::CaptureForPeer(CaptureDone done) {
+  engine_->any_member().routine_comparisons().BeforeCopy(
+      kComparisonBeforeCopyMax, [this, done = std::move(done)](const absl::StatusOr<bool>& compared) mutable {
+        compared.ok() ? CaptureIfSound(std::move(done)) : std::move(done)(compared.status());
+      });
+}
+
+void HostNode::CaptureIfSound(CaptureDone done) {
   PostInOrder([this, done = std::move(done)]() mutable {
     if (absl::Status sound = soundness_.CheckGivesCopies(); !sound.ok()) return std::move(done)(std::move(sound));
     applier_.CaptureForPeer(std::move(done));
@@ -606,7 +622,10 @@ void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
   if (replaces_state || !soundness_.has_directory()) soundness_.Inherit({.differs = applier_.marks_snapshots()});
   if (soundness_.has_directory()) applier_.MarkSnapshots(false);
   restore_.Discard();
-  engine_->RunOnStrand([this, position = snapshot.position] { engine_->Loaded(position); });
+  engine_->RunOnStrand([this, position = snapshot.position, replaces_state] {
+    engine_->Loaded(position);
+    if (replaces_state) engine_->any_member().routine_comparisons().NoteReplaced();
+  });
   AskForScheduledRecord();
 }
 

@@ -127,6 +127,8 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   // Tells the applier where the database stands.
   void ShowDatabase();
   void ProbeDatabaseLater();
+  // The part of CaptureForPeer that follows the comparison.
+  void CaptureIfSound(CaptureDone done);
   // Later chunks are applied after `task`, which may block.
   void PostInOrder(Task task);
 

@@ -443,8 +443,10 @@ class WritersRun {
     if (!has_databases_) return;
     dependencies.files = &quorum_.At(index).files;
     const auto no_offset = [] { return Offset(); };
-    dependencies.disk_state_machine =
-        &databases_.try_emplace(index, timed_[index].get(), dependencies.files, "/database", no_offset).first->second;
+    auto& database =
+        databases_.try_emplace(index, timed_[index].get(), dependencies.files, "/database", no_offset).first->second;
+    database.database_digest = [this, index] { return timed_[index]->CaptureDigestForComparison(); };
+    dependencies.disk_state_machine = &database;
     dependencies.checkpoint_directory = "/checkpoints";
   }
 

@@ -145,7 +145,8 @@ int ShowTopicBackup(const absl::StatusOr<TopicBackupInfo>& backup, absl::string_
   if (!backup.ok()) return Fail(context, backup.status().message());
   *context.out << "Topic:      " << ShownText(backup->topic) << "\nPartitions: " << backup->partitions
                << "\nCreated:    " << absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", backup->created, absl::UTCTimeZone())
-               << "\nBytes:      " << backup->bytes << '\n'
+               << "\nBytes:      " << backup->bytes << "\nConfirmed:  " << backup->confirmed_partitions << " of "
+               << backup->partitions << " partitions, by a comparison of their replicas\n"
                << verdict << '\n';
   return kExitOk;
 }

@@ -23,7 +23,10 @@ int ShowBackup(const absl::StatusOr<BackupInfo>& backup, absl::string_view verdi
                << backup->position.epoch.value()
                << "\nCreated:    " << absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", backup->created, absl::UTCTimeZone())
                << "\nState:      " << (backup->is_database ? "a database, " : "a snapshot, ") << backup->bytes
-               << " bytes\n"
+               << " bytes\nConfirmed:  "
+               << (backup->is_confirmed ? "yes, a majority of the voters had this state"
+                                        : "no, by no comparison of the replicas")
+               << '\n'
                << verdict << '\n';
   return kExitOk;
 }

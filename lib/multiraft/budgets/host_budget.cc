@@ -19,6 +19,7 @@ constexpr absl::Duration kTurnPatience = absl::Seconds(3);
 constexpr absl::Duration kCheckpointPatience = absl::Minutes(5);
 constexpr absl::Duration kIdleCheckpointPatience = absl::Seconds(10);
 constexpr absl::Duration kScrubPatience = absl::Hours(1);
+constexpr absl::Duration kComparisonPatience = absl::Minutes(10);
 constexpr uint64_t kAppendsAtOnce = 4;  // so that a group with a busy strand holds nobody up
 constexpr uint64_t kReplayPart = 4;     // of the memory
 constexpr uint64_t kMemoryPerDownload = 8u << 20;
@@ -44,10 +45,14 @@ HostBudget::HostBudget(const Parts& parts)
           {[this] { return window_.Measure(options_.storage.clock->Now()).room().is_positive() ? kAppendsAtOnce : 0; },
            nullptr, kBudgetTick}),
       scrubs_(&work_, {[] { return uint64_t{1}; }, nullptr, kScrubPatience}),
+      // Each takes a reader thread on all hosts of its group, and those are there for queries.
+      comparisons_(&work_, {[] { return uint64_t{1}; }, nullptr, kComparisonPatience}),
+      awaited_comparisons_(&work_, {[] { return uint64_t{2}; }, nullptr, kComparisonPatience}),
       throttle_(options_.snapshot_bytes_per_second) {}
 
-std::array<Turns*, 7> HostBudget::AllTurns() {
-  return {&records_, &replays_, &snapshots_, &checkpoints_, &downloads_, &appends_, &scrubs_};
+std::array<Turns*, 9> HostBudget::AllTurns() {
+  return {&records_, &replays_, &snapshots_,   &checkpoints_,        &downloads_,
+          &appends_, &scrubs_,  &comparisons_, &awaited_comparisons_};
 }
 
 void HostBudget::Start() {

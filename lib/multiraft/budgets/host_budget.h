@@ -69,7 +69,7 @@ class HostBudget final : public quorum::HostResources {
 
  private:
   Turns& TurnsOf(quorum::Work work) { return *by_work_[static_cast<size_t>(work)]; }
-  std::array<Turns*, 7> AllTurns();
+  std::array<Turns*, 9> AllTurns();
   [[nodiscard]] uint64_t CopiesAtOnce(quorum::Work work) const;
   void Tick();
   void PassIdleCheckpoints();
@@ -93,8 +93,11 @@ class HostBudget final : public quorum::HostResources {
   Turns downloads_;
   Turns appends_;
   Turns scrubs_;
+  Turns comparisons_;
+  Turns awaited_comparisons_;
   const std::array<Turns*, quorum::kWorkKinds> by_work_ = {
-      &records_, &records_, &replays_, &replays_, &snapshots_, &checkpoints_, &downloads_, &appends_, &scrubs_};
+      &records_,   &records_, &replays_, &replays_,     &snapshots_,          &checkpoints_,
+      &downloads_, &appends_, &scrubs_,  &comparisons_, &awaited_comparisons_};
 
   uint64_t free_before_checkpoint_ = 0;  // when the checkpoints last moved; `work_` has it
   std::atomic<bool> is_check_due_{false};

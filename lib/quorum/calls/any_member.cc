@@ -170,9 +170,10 @@ void AnyMember::FailAll(const absl::Status& why) {
   early_.Release();  // each is refused as a new call would be, and so are the writes in the inbox
   (void)inbox_.PromiseTake(Instant::Infinite());
   TakeWrites();
+  routine_comparisons_.FailAll(why);
   caller_.FailAll(why);
   writes_.FailAll(why);
-  comparisons_.Fail(why);
+  comparisons_.FailAll(why);
 }
 
 }  // namespace quorate::quorum

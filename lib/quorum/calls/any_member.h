@@ -17,6 +17,7 @@
 #include "quorum/calls/voter_clocks.h"
 #include "quorum/calls/writes.h"
 #include "quorum/comparison/comparisons.h"
+#include "quorum/comparison/routine_comparisons.h"
 #include "quorum/membership/roll_call.h"
 #include "quorum/membership/wanted_voters.h"
 
@@ -55,6 +56,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   void OnTime(Instant now);
   RecordTimer& record_timer() { return record_timer_; }
   RollCall& roll_call() { return roll_call_; }
+  RoutineComparisons& routine_comparisons() { return routine_comparisons_; }
   Lag& lag() { return lag_; }
   void SetHistory(HistoryId history) { link_.SetHistory(history); }
   void FailAll(const absl::Status& why);
@@ -93,6 +95,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   WriteInbox inbox_;
   Writes writes_{context_, caller_};
   Comparisons comparisons_{context_, link_, caller_};
+  RoutineComparisons routine_comparisons_{context_, peers_, comparisons_};
   std::shared_ptr<VoterPrograms> programs_;
 };
 

@@ -25,6 +25,9 @@ namespace quorate::quorum {
 // every release skips the proposal.
 inline constexpr SessionId kDigestMarkSession{Epoch(), kNoOffset};
 
+// StateMachine::DigestForComparison or what stands in for it, and DiskStateMachine::CaptureDatabaseDigest.
+enum class DigestKind : uint8_t { kApplication, kDatabase };
+
 struct TakenDigest {
   Offset offset;
   absl::StatusOr<std::string> digest;
@@ -33,20 +36,29 @@ struct TakenDigest {
 class DigestOrders {
  public:
   // Places the order unless it exists. Returns its digest once that is taken.
-  std::optional<TakenDigest> Place(uint64_t token) {
+  std::optional<TakenDigest> Place(uint64_t token, DigestKind kind = DigestKind::kApplication) {
     const MutexLock lock(mutex_);
     if (const auto found = std::ranges::find(orders_, token, &Order::token); found != orders_.end())
       return found->taken;
     if (orders_.size() == kOrdersMax) orders_.pop_front();
-    orders_.push_back({token, std::nullopt});
+    orders_.push_back({token, kind, std::nullopt});
     return std::nullopt;
   }
 
-  // True only once for an order, so that a repeated mark doesn't begin a second digest while the first one runs.
-  bool Claim(uint64_t token) {
+  // Succeeds only once for an order, so that a repeated mark doesn't begin a second digest while the first one runs.
+  std::optional<DigestKind> Claim(uint64_t token) {
     const MutexLock lock(mutex_);
     const auto found = std::ranges::find(orders_, token, &Order::token);
-    return found != orders_.end() && !std::exchange(found->is_claimed, true);
+    if (found == orders_.end() || std::exchange(found->is_claimed, true)) return std::nullopt;
+    return found->kind;
+  }
+
+  // The digests of kDatabase that are claimed, and not yet filled.
+  [[nodiscard]] size_t running_screenings() const {
+    const MutexLock lock(mutex_);
+    return static_cast<size_t>(std::ranges::count_if(orders_, [](const Order& order) {
+      return order.kind == DigestKind::kDatabase && order.is_claimed && !order.taken.has_value();
+    }));
   }
 
   void Fill(uint64_t token, TakenDigest taken) {
@@ -60,11 +72,12 @@ class DigestOrders {
 
   struct Order {
     uint64_t token;
+    DigestKind kind;
     std::optional<TakenDigest> taken;
     bool is_claimed = false;
   };
 
-  Mutex mutex_;
+  mutable Mutex mutex_;
   std::list<Order> orders_ QUORATE_GUARDED_BY(mutex_);
 };
 

@@ -1,6 +1,7 @@
 #include "quorum/comparison/digest_taker.h"
 
 #include <exception>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "base/caught.h"
@@ -14,8 +15,19 @@ constexpr size_t kDigestBytesMax = 1024;
 
 }  // namespace
 
+bool DigestTaker::HasDatabaseDigest() const {
+  bool has_digest = false;
+  const auto ask = [&] {
+    has_digest = parts_.database != nullptr && !*parts_.abandoned && parts_.database->has_database_digest();
+    return absl::OkStatus();
+  };
+  parts_.host->Run([] { return std::string("the state machine's has_database_digest"); }, ask).IgnoreError();
+  return has_digest;
+}
+
 void DigestTaker::Take(DigestOrders& orders, const Mark& mark) {
-  if (!orders.Claim(mark.token)) return;
+  const std::optional<DigestKind> kind = orders.Claim(mark.token);
+  if (!kind.has_value()) return;
   const auto fill = [this, &orders, mark](absl::StatusOr<std::string> digest) {
     orders.Fill(mark.token, {mark.end, Checked(std::move(digest), mark)});
   };
@@ -23,9 +35,9 @@ void DigestTaker::Take(DigestOrders& orders, const Mark& mark) {
   const auto ask = [&] {
     const LocalCall local(parts_.machine);
     DeferredAnswer deferred;
-    absl::StatusOr<std::string> digest =
-        Caught([&] { return AskApplication(&deferred); },
-               [](const std::exception* thrown) { return absl::UnknownError(ThrownText(thrown)); });
+    absl::StatusOr<std::string> digest = Caught(
+        [&] { return kind == DigestKind::kDatabase ? AskDatabase(orders, &deferred) : AskApplication(&deferred); },
+        [](const std::exception* thrown) { return absl::UnknownError(ThrownText(thrown)); });
     deferred ? parts_.readers->RunDigest(std::move(deferred), fill) : fill(std::move(digest));
     return absl::OkStatus();
   };
@@ -38,6 +50,18 @@ absl::StatusOr<std::string> DigestTaker::AskApplication(DeferredAnswer* deferred
   absl::StatusOr<DeferredAnswer> captured = parts_.machine->CaptureDigestForComparison();
   if (!captured.ok()) return captured.status();
   if (!*captured) return parts_.machine->DigestForComparison();
+  *deferred = *std::move(captured);
+  return std::string();
+}
+
+// Nobody has asked for this digest, so it neither holds up Apply nor takes the last reader from the queries.
+absl::StatusOr<std::string> DigestTaker::AskDatabase(const DigestOrders& orders, DeferredAnswer* deferred) const {
+  if (*parts_.abandoned) return absl::CancelledError("the host has left");
+  if (orders.running_screenings() >= kReadersOfTenantMax) return absl::UnavailableError("earlier ones still run");
+  absl::StatusOr<DeferredAnswer> captured = DeferredAnswer();
+  if (parts_.database != nullptr) captured = parts_.database->CaptureDatabaseDigest();
+  if (!captured.ok()) return captured.status();
+  if (!*captured) return absl::UnavailableError("the database gives no view");
   *deferred = *std::move(captured);
   return std::string();
 }

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "quorate/state_machine.h"
+#include "quorate/disk_state_machine.h"
 #include "quorum/apply/application_code.h"
 #include "quorum/comparison/digest_orders.h"
 #include "quorum/readers/readers.h"
@@ -30,6 +30,7 @@ class DigestTaker {
     HostCode* host = nullptr;
     const std::atomic<bool>* abandoned = nullptr;
     Readers* readers = nullptr;
+    DiskStateMachine* database = nullptr;  // null for a plain StateMachine
   };
   struct Mark {
     uint64_t token = 0;
@@ -39,12 +40,15 @@ class DigestTaker {
 
   explicit DigestTaker(Parts parts) : parts_(std::move(parts)) {}
 
+  // Call it once the database is open, on any thread.
+  [[nodiscard]] bool HasDatabaseDigest() const;
   // `orders` outlives the readers' jobs.
   void Take(DigestOrders& orders, const Mark& mark);
 
  private:
   // Sets `deferred` instead of returning the digest if the state machine gives a function.
   absl::StatusOr<std::string> AskApplication(DeferredAnswer* deferred) const;
+  absl::StatusOr<std::string> AskDatabase(const DigestOrders& orders, DeferredAnswer* deferred) const;
   [[nodiscard]] absl::StatusOr<std::string> Checked(absl::StatusOr<std::string> digest, const Mark& mark) const;
 
   const Parts parts_;

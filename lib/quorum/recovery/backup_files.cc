@@ -75,7 +75,7 @@ absl::Status WriteManifest(FileSystem* files, const std::string& directory, cons
       "\ncluster.id=", info.cluster_id.ToString(), "\nhistory=", info.history.ToString(),
       "\nepoch=", info.position.epoch.value(), "\noffset=", info.position.end.value(),
       "\ncreated.ms=", absl::ToUnixMillis(info.created), "\nkind=", info.is_database ? "database" : "snapshot",
-      "\nbytes=", info.bytes, "\ndigest=", info.digest, "\n");
+      "\nbytes=", info.bytes, "\ndigest=", info.digest, info.is_confirmed ? "\nconfirmed=true\n" : "\n");
   return storage::ReplaceFile(files, directory, kManifestName, SealedManifest(lines));
 }
 
@@ -114,7 +114,8 @@ absl::StatusOr<BackupInfo> ReadManifest(FileSystem* files, const std::string& di
                     bytes,
                     digest,
                     host_version,
-                    migrations};
+                    migrations,
+                    values["confirmed"] == "true"};
 }
 
 absl::Status VerifyBackupState(FileSystem* files, const std::string& directory, const BackupInfo& info) {

@@ -55,7 +55,7 @@ std::optional<uint64_t> BackupTaker::Begin(const std::string& directory, absl::D
   return std::nullopt;
 }
 
-void BackupTaker::Write(uint64_t number, HistoryId history, absl::StatusOr<CapturedState> captured) {
+void BackupTaker::Write(uint64_t number, HistoryId history, absl::StatusOr<CapturedState> captured, bool is_confirmed) {
   if (!captured.ok()) return End(number, captured.status());
   if (captured->source == nullptr) {
     return End(number, MakeError(Reason::kRefused, Outcome::kNotApplied,
@@ -72,6 +72,7 @@ void BackupTaker::Write(uint64_t number, HistoryId history, absl::StatusOr<Captu
                   captured->kind == SnapshotKind::kCheckpoint};
   info.host_version = captured->versions.host_version;
   info.migrations = captured->versions.migrations;
+  info.is_confirmed = is_confirmed;
   Continue(number, std::make_unique<BackupWriter>(files_, directory, info, std::move(captured->source)));
 }
 
@@ -112,7 +113,8 @@ void BackupTaker::End(uint64_t number, absl::StatusOr<BackupInfo> result) {
   }
   log_sink_->Write(result.ok() ? LogLevel::kInfo : LogLevel::kWarning, "snapshot",
                    result.ok()
-                       ? absl::StrCat("event=backup_taken end=", result->position.end.value(), " bytes=", result->bytes)
+                       ? absl::StrCat("event=backup_taken end=", result->position.end.value(), " bytes=", result->bytes,
+                                      " confirmed=", result->is_confirmed ? "true" : "false")
                        : absl::StrCat("event=backup_failed cause=\"", result.status().message(), "\""));
   std::move(done)(std::move(result));
 }

@@ -26,7 +26,7 @@ class BackupTaker {
 
   // Returns the backup's number for Write, or nullopt after `done` got a refusal.
   std::optional<uint64_t> Begin(const std::string& directory, absl::Duration timeout, Done done);
-  void Write(uint64_t number, HistoryId history, absl::StatusOr<CapturedState> captured);
+  void Write(uint64_t number, HistoryId history, absl::StatusOr<CapturedState> captured, bool is_confirmed = false);
   // Fails the running backup and all later ones, and ends the thread.
   void Stop();
 

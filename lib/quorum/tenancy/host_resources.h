@@ -23,17 +23,19 @@ class SharedWindow;
 
 // The kinds of work for which a host's groups take turns.
 enum class Work : uint8_t {
-  kAppend,      // a leader waits until the log takes records again
-  kFetch,       // a follower does
-  kReplay,      // committed records, from their reading until they are applied
-  kLoad,        // a snapshot, likewise
-  kSnapshot,    // from the capture until the file is verified
-  kCheckpoint,  // from the capture until the copy is removed
-  kDownload,    // of a whole snapshot or checkpoint
-  kWindow,      // a leader waits for room in the shared window
-  kScrub,       // one pass
+  kAppend,             // a leader waits until the log takes records again
+  kFetch,              // a follower does
+  kReplay,             // committed records, from their reading until they are applied
+  kLoad,               // a snapshot, likewise
+  kSnapshot,           // from the capture until the file is verified
+  kCheckpoint,         // from the capture until the copy is removed
+  kDownload,           // of a whole snapshot or checkpoint
+  kWindow,             // a leader waits for room in the shared window
+  kScrub,              // one pass
+  kComparison,         // of the replicas, after a start or daily
+  kAwaitedComparison,  // the same before a copy or a backup, which mustn't wait behind those of a host's start
 };
-inline constexpr size_t kWorkKinds = static_cast<size_t>(Work::kScrub) + 1;
+inline constexpr size_t kWorkKinds = static_cast<size_t>(Work::kAwaitedComparison) + 1;
 
 // A part of one budget. It is given back when it is destroyed.
 class Share {

@@ -15,6 +15,7 @@
 #include "base/mutex.h"
 #include "quorate/system.h"
 #include "quorum/apply/local_call.h"
+#include "service/databases/digest_choice.h"
 #include "service/databases/rocksdb_changes.h"
 #include "service/databases/rocksdb_env.h"
 #include "service/databases/rocksdb_folder.h"
@@ -169,6 +170,7 @@ struct RocksDbStateMachine::State {
   std::unique_ptr<rocks::OpenFolder> folder;
   const std::shared_ptr<databases::OpenViews> views = std::make_shared<databases::OpenViews>();
   rocks::Changes changes;
+  databases::DigestChoice digest_choice;
   bool is_applying = false;
   std::string note;      // of the last commit
   uint64_t commits = 0;  // the last number in the chain
@@ -265,6 +267,7 @@ absl::Status RocksDbStateMachine::DeleteRangeIn(absl::string_view family, absl::
 absl::StatusOr<std::string> RocksDbStateMachine::DigestForComparison() {
   if (db() == nullptr) return RocksIsNotOpen();
   if (absl::Status has_digest = rocks::CheckHasDigest(*state_->folder); !has_digest.ok()) return has_digest;
+  if (state_->digest_choice.WantsStandIn()) return databases::DigestChoice::kStandIn;
   return rocks::DigestFamilies(state_->folder->families,
                                [this](absl::string_view family, const rocks::Walk& walk, rocks::Visit add) {
                                  return state_->Scan(family, walk, add);
@@ -303,6 +306,14 @@ absl::StatusOr<DeferredAnswer> RocksDbStateMachine::DigestFromView() {
   if (absl::IsUnimplemented(view.status())) return DeferredAnswer();
   if (!view.ok()) return view.status();
   return DeferredAnswer([reader = view->reader_]() mutable { return std::exchange(reader, nullptr)->Digest(); });
+}
+
+absl::StatusOr<DeferredAnswer> RocksDbStateMachine::CaptureDigestForComparison() {
+  return state_->digest_choice.Capture(*this, [this] { return DigestFromView(); });
+}
+
+bool RocksDbStateMachine::has_database_digest() const {
+  return db() != nullptr && rocks::CheckHasDigest(*state_->folder).ok();
 }
 
 void RocksDbStateMachine::RevokeDatabaseViews(const absl::Status& cause) { state_->views->RevokeAll(cause); }

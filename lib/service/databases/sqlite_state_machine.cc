@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/system.h"
 #include "quorum/apply/local_call.h"
+#include "service/databases/digest_choice.h"
 #include "service/databases/sqlite/digest.h"
 #include "service/databases/sqlite/files.h"
 #include "service/databases/sqlite/first_schema.h"
@@ -80,6 +81,7 @@ struct SqliteStateMachine::SqliteParts {
   databases::FirstSchema first_schema;
   databases::SqliteMigrations migrations;
   databases::MigrationRoom room;
+  databases::DigestChoice digest_choice;
   OpenedDatabase from_set_up;           // only the settings and the warnings
   std::atomic<bool> is_db_lent{false};  // the application may keep the connection
 };
@@ -162,6 +164,11 @@ absl::StatusOr<SqliteView> SqliteStateMachine::View() {
 absl::StatusOr<DeferredAnswer> SqliteStateMachine::DigestFromView() {
   if (sqlite_ == nullptr || !sqlite_->transaction.is_committed()) return DeferredAnswer();
   return sqlite_views_->CaptureDigest(*sqlite_->files, applied_migrations());
+}
+
+absl::StatusOr<DeferredAnswer> SqliteStateMachine::CaptureDigestForComparison() {
+  if (sqlite_ == nullptr) return DeferredAnswer();
+  return sqlite_->digest_choice.Capture(*this, [this] { return DigestFromView(); });
 }
 
 void SqliteStateMachine::RevokeDatabaseViews(const absl::Status& cause) { sqlite_views_->Revoke(cause); }
@@ -282,6 +289,7 @@ absl::Status SqliteStateMachine::ProbeDatabaseFiles() {
 
 absl::StatusOr<std::string> SqliteStateMachine::DigestForComparison() {
   if (sqlite_ == nullptr) return SqliteIsClosed();
+  if (sqlite_->digest_choice.WantsStandIn()) return databases::DigestChoice::kStandIn;
   sqlite_->runner.codes().Begin();
   absl::StatusOr<std::string> digest = databases::DigestSqlite(sqlite_->files->db());
   sqlite_->runner.codes().End();

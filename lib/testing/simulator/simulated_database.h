@@ -37,6 +37,10 @@ class SimulatedDatabase final : public DiskStateMachine {
   absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override {
     return machine_->CaptureDigestForComparison();
   }
+  [[nodiscard]] bool has_database_digest() const override { return database_digest != nullptr; }
+  absl::StatusOr<DeferredAnswer> CaptureDatabaseDigest() override {
+    return database_digest ? database_digest() : DeferredAnswer();
+  }
   void RevokeDatabaseViews(const absl::Status& cause) override {
     if (on_revoke) on_revoke(cause);
   }
@@ -48,6 +52,7 @@ class SimulatedDatabase final : public DiskStateMachine {
   absl::Status Install(const std::string& directory) override;
 
   bool keeps_whole_snapshots = false;
+  std::function<absl::StatusOr<DeferredAnswer>()> database_digest;
   std::function<void()> before_install;
   std::function<void(const absl::Status& cause)> on_revoke;
   std::function<void(const std::string& directory, Done done)> instead_of_checkpoint;

@@ -5,7 +5,7 @@ list(APPEND sqlite_parts sqlite_files_test.cc sqlite_migrations_test.cc sqlite_p
 list(APPEND sqlite_parts sqlite_errors_test.cc sqlite_released_test.cc sqlite_rules_test.cc sqlite_simulation_test.cc)
 list(APPEND sqlite_parts sqlite_verdicts_test.cc sqlite_views_test.cc)
 if(TARGET quorate_multiraft)
-  list(APPEND sqlite_parts sqlite_host_test.cc)
+  list(APPEND sqlite_parts sqlite_comparison_test.cc sqlite_host_test.cc)
   set(sqlite_needs quorate::multiraft)
 endif()
 set(rocksdb_parts rocksdb_faults_test.cc rocksdb_ranges_test.cc rocksdb_views_test.cc)

@@ -4,17 +4,38 @@
 
 #include <filesystem>
 #include <fstream>
+#include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "quorate/rocksdb_state_machine.h"
 #include "service/databases/conformance.h"
+#include "service/databases/file_modes.h"
 #include "service/databases/rocks_marks.h"
 #include "service/databases/simulation.h"
 #include "service/databases/sole_member.h"
 
 namespace quorate::databases_test {
 namespace {
+
+TEST_CASE("RocksDB's files have the log's modes, unless an operator has chosen others") {
+  CheckFileModes([](const std::string& directory) { return std::make_unique<RocksMarks>(directory); }, "a",
+                 "db/IDENTITY");
+}
+
+TEST_CASE("RocksDB offers its digest for routine comparisons, from a view", "[routine]") {
+  const testing::TempDir root;
+  RocksMarks marks(root.path());
+  REQUIRE(marks.Open().ok());
+  CHECK(marks.has_database_digest());
+  const std::string digest = marks.DigestForComparison().value();
+  DeferredAnswer routine = marks.CaptureDatabaseDigest().value();
+  DeferredAnswer requested = marks.CaptureDigestForComparison().value();
+  REQUIRE((marks.Apply({RecordOf("a")}).ok() && marks.Commit("note").ok()));
+  CHECK(std::move(routine)().value() == digest);
+  CHECK(std::move(requested)().value() == digest);
+}
 
 // Also keeps each key's last time in the family "times", and refuses the key "h" after it has written both.
 struct TimedRocksMarks final : RocksMarks {

@@ -88,6 +88,7 @@ absl::StatusOr<BackupIndex> ReadVerifiedIndex(FileSystem* files, const std::stri
     if (values[absl::StrCat("digest.", i)] != absl::StrCat(backup->digest))
       return unusable("its folder ", i, " belongs to another backup or partition");
     index.info.bytes += backup->bytes;
+    if (backup->is_confirmed) ++index.info.confirmed_partitions;
     index.partitions.push_back(*backup);
   }
   return index;
@@ -325,6 +326,7 @@ absl::StatusOr<TopicBackupInfo> BackUpTopic(AdminClient& admin, const std::strin
     const absl::StatusOr<BackupInfo> backup = VerifyBackup(raft_topics::BackupOfPartition(directory, i), files);
     if (!backup.ok()) return client::WithContext(absl::StrCat(topic, "-", i), backup.status());
     info.bytes += backup->bytes;
+    if (backup->is_confirmed) ++info.confirmed_partitions;
     absl::StrAppend(&lines, "digest.", i, "=", backup->digest, "\n");
   }
   status = storage::ReplaceFile(files, directory, raft_topics::kBackupIndexName, quorum::SealedManifest(lines));

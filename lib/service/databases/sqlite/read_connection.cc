@@ -185,6 +185,7 @@ absl::StatusOr<SqlRows> ReadConnection::RunForClient(const std::string& text) {
 
 absl::StatusOr<std::string> ReadConnection::Digest() {
   if (absl::Status open = CheckInTransaction(); !open.ok()) return open;
+  sqlite3_db_release_memory(db());  // a cached page would hide a change in the file, which a copy takes along
   absl::StatusOr<std::string> digest = DigestSqlite(db());
   if (!digest.ok()) has_met_damage_ |= ShowsSqliteDamage(db());
   return digest;
