@@ -455,6 +455,12 @@ class AdminClient {
       Election /*election*/, std::optional<std::vector<PartitionName>> /*partitions*/) {
     return Unsupported();
   }
+  // Accepts what the lossy elections of these partitions, or of all, may have lost, so that health stops reporting
+  // them. Returns those that it has confirmed. Needs quorate.version 13.
+  virtual absl::StatusOr<std::vector<PartitionName>> ConfirmElections(
+      const std::optional<std::vector<PartitionName>>& /*partitions*/) {
+    return Unsupported();
+  }
   // Unregisters a broker that won't come back, so that the cluster stops waiting for its replicas. A running broker
   // registers again. An unknown id fails with BROKER_ID_NOT_REGISTERED.
   virtual absl::Status UnregisterBroker(NodeId /*broker*/) { return Unsupported(); }

@@ -36,6 +36,7 @@ enum class EntryKind : uint64_t {
   kPlacement,
   kWorkerIds = 20,
   kDeletedTopic = 21,
+  kLoss = 22,
   kTerm = 16,
   kTokenFloor = 17
 };

@@ -15,6 +15,7 @@
 #include "metadata/configs_section.h"
 #include "metadata/deleted_topics_section.h"
 #include "metadata/digest.h"
+#include "metadata/losses_section.h"
 #include "metadata/placement_section.h"
 #include "metadata/section.h"
 #include "metadata/security_sections.h"
@@ -41,7 +42,7 @@ struct SectionList {
 // Sections apply a record in this order too, and the terms need a partition as it was before.
 using ImageSections = SectionList<FeaturesSection, RecoverySection, BrokersSection, TermsSection, TopicsSection,
                                   ConfigsSection, ProducerIdsSection, AclsSection, QuotasSection, ScramSection,
-                                  WorkerIdsSection, PlacementSection, DeletedTopicsSection>;
+                                  WorkerIdsSection, PlacementSection, DeletedTopicsSection, LossesSection>;
 
 template <typename Variant>
 inline constexpr bool kEachRecordHasASection = false;

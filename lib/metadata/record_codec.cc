@@ -519,6 +519,24 @@ absl::StatusOr<Record> FromProto(const v1::RefusalsRecord& from) {
   return record;
 }
 
+void ToProto(const LossRecord& record, v1::Record* out) {
+  v1::LossRecord* to = out->mutable_loss();
+  Put(record.id.topic.value(), to->mutable_topic_id());
+  to->set_partition(record.id.partition);
+  for (const LogCut& cut : record.cuts) {
+    to->add_leader_epochs(cut.leader_epoch);
+    to->add_ends(cut.end);
+  }
+  to->set_is_confirmed(record.is_confirmed);
+}
+
+absl::StatusOr<Record> FromProto(const v1::LossRecord& from) {
+  if (from.leader_epochs_size() != from.ends_size()) return Malformed("impossible lossy elections");
+  LossRecord record{{TopicId(Take(from.topic_id())), from.partition()}, {}, from.is_confirmed()};
+  for (int i = 0; i < from.ends_size(); ++i) record.cuts.push_back({from.leader_epochs(i), from.ends(i)});
+  return record;
+}
+
 void ToProto(const NodeHistoryRecord& record, v1::Record* out) {
   v1::NodeHistoryRecord* to = out->mutable_node_history();
   to->set_node(record.node.value());
@@ -644,6 +662,8 @@ absl::StatusOr<Record> FromProto(const v1::Record& from) {
       return FromProto(from.factor());
     case v1::Record::kDeletedTopic:
       return FromProto(from.deleted_topic());
+    case v1::Record::kLoss:
+      return FromProto(from.loss());
     case v1::Record::VALUE_NOT_SET:
       break;
   }
@@ -677,7 +697,8 @@ absl::string_view RecordName(const Record& record) {
                                                  "NodeHistoryRecord",
                                                  "RaftGroupRecord",
                                                  "FactorRecord",
-                                                 "DeletedTopicRecord"};
+                                                 "DeletedTopicRecord",
+                                                 "LossRecord"};
   static_assert(std::size(kNames) == std::variant_size_v<Record>);
   return kNames[record.index()];
 }

@@ -305,16 +305,32 @@ struct DeletedTopicRecord {
   friend bool operator==(const DeletedTopicRecord&, const DeletedTopicRecord&) = default;
 };
 
+// The winner of the lossy election that began `leader_epoch` had a log that ended at `end`.
+struct LogCut {
+  int32_t leader_epoch = 0;
+  int64_t end = 0;
+  friend bool operator==(const LogCut&, const LogCut&) = default;
+};
+
+// A partition's lossy elections (losses_section.h). It replaces the record with the same id.
+struct LossRecord {
+  PartitionId id;
+  std::vector<LogCut> cuts = {};  // epochs and ends both rise
+  bool is_confirmed = false;
+  friend bool operator==(const LossRecord&, const LossRecord&) = default;
+};
+
 // Moves the log without changing anything (KIP-835).
 struct NoOpRecord {
   friend bool operator==(const NoOpRecord&, const NoOpRecord&) = default;
 };
 
-using Record = std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord, TopicRecord,
-                            RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
-                            ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord,
-                            RecoveryRecord, WorkerIdsRecord, TermRecord, NewTermsRecord, TokenFloorRecord, PinRecord,
-                            RefusalsRecord, NodeHistoryRecord, RaftGroupRecord, FactorRecord, DeletedTopicRecord>;
+using Record =
+    std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord, TopicRecord,
+                 RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
+                 ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord, RecoveryRecord,
+                 WorkerIdsRecord, TermRecord, NewTermsRecord, TokenFloorRecord, PinRecord, RefusalsRecord,
+                 NodeHistoryRecord, RaftGroupRecord, FactorRecord, DeletedTopicRecord, LossRecord>;
 
 // "PartitionChangeRecord", for messages.
 absl::string_view RecordName(const Record& record);

@@ -55,6 +55,7 @@ std::vector<Record> OneOfEach() {
       RaftGroupRecord{{topic, 1}, {{NodeId(2), DirectoryId(Uuid(5, 6))}}, Epoch(3), Nodes({0, 2}), 7},
       FactorRecord{topic, FactorChoice::kCluster},
       DeletedTopicRecord{"carts", topic, Offset(7), Nodes({0, 2}), true},
+      LossRecord{{topic, 1}, {{3, 0}, {7, int64_t{1} << 40}}, true},
       PartitionRecord{{topic, 99999}, leaderless},
       PartitionChangeRecord{{topic, 1}, Nodes({2}), kNoNode, std::nullopt, std::nullopt},
       PartitionChangeRecord{
@@ -147,6 +148,7 @@ TEST_CASE("F-P12: golden bytes of frame version 1") {
        "01a20127" + id + "100218022006280830643805" + "42017448015001"},
       {NewTermsRecord{topic, 9}, "01aa0116" + id + "1009"},
       {TokenFloorRecord{9}, "01b201020809"},
+      {LossRecord{{topic, 1}, {{3, 9}}, true}, "01ea011e" + id + "10011a01032201092801"},
       {PinRecord{{topic, 1}, Nodes({2}), NodeId(3)}, "0182011b" + id + "10011a01022006"},
       {RefusalsRecord{{topic, 1}, {{NodeId(2), BrokerEpoch(3)}}, 4, 5, true},
        "018a0122" + id + "10011a0102220103280430053801"},
