@@ -14,6 +14,7 @@
 #include "cli/real_cluster.h"
 #include "cli/records/kafka_settings.h"
 #include "cli/records/record_text.h"
+#include "quorate/blocking.h"
 #include "quorate/producer.h"
 #include "support/catch.h"
 
@@ -294,6 +295,35 @@ TEST_CASE("console-consumer finds a new topic while records keep arriving", "[cl
              &context);
   CAPTURE(err.str());
   CHECK(absl::StrContains(printed.str(), "mail-new"));
+}
+
+// Runs console-consumer until it has read `count` records of the topic "mail".
+CommandResult ConsumeMail(const RealCluster& cluster, int count, std::vector<std::string> args) {
+  args.insert(args.begin(), {"quorate", "console-consumer", "--topic", "mail", "--from-beginning", "--max-messages",
+                             std::to_string(count), "--timeout-ms", "120000"});
+  args.insert(args.end(), {"--bootstrap-server", cluster->bootstrap_servers()});
+  std::ostringstream out, err;
+  Context context{&out, &err, PosixFileSystem(), SystemRandom(), SystemClock(), nullptr, nullptr};
+  const int exit_code = RunProgram(args, &context);
+  return {exit_code, out.str(), err.str()};
+}
+
+TEST_CASE("console-consumer hides aborted records, and doesn't commit a record that it can't print", "[cli]") {
+  const RealCluster cluster({.nodes = 1});
+  cluster.Output("topics --create --topic mail --partitions 1");
+  const auto aborter = Producer::Create(cluster->node(1), {.transactional_id = "t"}).value();
+  REQUIRE(Await<absl::Status>([&](auto done) { aborter->BeginTransaction(std::move(done)); }).ok());
+  aborter->Send({.topic = "mail", .value = "aborted"}, nullptr);
+  REQUIRE(aborter->Flush(absl::Seconds(60)).ok());
+  REQUIRE(Await<absl::Status>([&](auto done) { aborter->AbortTransaction(std::move(done)); }).ok());
+  const auto producer = Producer::Create(cluster->node(1), {}).value();
+  for (const char* value : {"four", "no number", "last"}) producer->Send({.topic = "mail", .value = value}, nullptr);
+  REQUIRE(producer->Flush(absl::Seconds(60)).ok());
+
+  CHECK(ConsumeMail(cluster, 1, {}).out == "four\n");
+  CHECK(ConsumeMail(cluster, 1, {"--isolation-level", "read_uncommitted"}).out == "aborted\n");
+  CHECK(ConsumeMail(cluster, 3, {"--group", "g", "--value-deserializer", "Integer"}).exit_code == 1);
+  CHECK(ConsumeMail(cluster, 1, {"--group", "g"}).out == "no number\n");
 }
 
 // Runs console-producer with one line of input for the topic "mail".

@@ -63,8 +63,8 @@ class RecordSource {
   // Returns the next message, which holds a record or an error. Returns null if no message arrives within `timeout`.
   RdOwned<rd_kafka_message_t> Next(absl::Duration timeout);
   // Marks the records that Next has returned as consumed, so that the next offset commit includes them. Call it only
-  // after those records have been written to the output.
-  void StoreOffsets();
+  // after those records have been written to the output. `unprinted`, unless null, is the last one, and is left out.
+  void StoreOffsets(const rd_kafka_message_t* unprinted);
   // librdkafka's rebalance callback. It runs inside Next and the destructor.
   static void OnRebalance(rd_kafka_t* handle, rd_kafka_resp_err_t event, rd_kafka_topic_partition_list_t* partitions,
                           void* client);
@@ -122,7 +122,7 @@ RecordSource::~RecordSource() {
   if (!selection_.group.empty()) rd_kafka_consumer_close(client_->handle());
 }
 
-void RecordSource::StoreOffsets() {
+void RecordSource::StoreOffsets(const rd_kafka_message_t* unprinted) {
   rd_kafka_topic_partition_list_t* assigned = nullptr;
   if (selection_.group.empty() || rd_kafka_assignment(client_->handle(), &assigned) != RD_KAFKA_RESP_ERR_NO_ERROR) {
     return;
@@ -133,6 +133,10 @@ void RecordSource::StoreOffsets() {
   for (rd_kafka_topic_partition_t& each : ElementsOf(assigned)) {
     const auto start = each.offset < 0 ? starts_.find({each.topic, each.partition}) : starts_.end();
     if (start != starts_.end()) each.offset = start->second;
+    if (unprinted != nullptr && each.partition == unprinted->partition &&
+        absl::string_view(each.topic) == rd_kafka_topic_name(unprinted->rkt)) {
+      each.offset = unprinted->offset;
+    }
   }
   rd_kafka_offsets_store(client_->handle(), assigned);
 }
@@ -461,7 +465,7 @@ class Printer {
       }
       const bool record = message != nullptr && message->err == RD_KAFKA_RESP_ERR_NO_ERROR;
       if (record && !Print(*message)) {
-        Write();
+        Write(message.get());
         return kExitFailure;
       }
       if (message != nullptr && message->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) {
@@ -515,13 +519,13 @@ class Printer {
     Warn(context_, rd_kafka_message_errstr(&message));
   }
 
-  bool Write() {
+  bool Write(const rd_kafka_message_t* unprinted = nullptr) {
     if (!output_.empty()) *context_.out << std::exchange(output_, std::string()) << std::flush;
     if (!context_.out->good()) {
       Fail(context_, "Unable to write to standard out, closing consumer");
       return false;
     }
-    source_->StoreOffsets();
+    source_->StoreOffsets(unprinted);
     return true;
   }
 
@@ -548,9 +552,10 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   if (args.timeout_ms) selection.timeout = std::max(kKafkaTimeoutDefault, absl::Milliseconds(*args.timeout_ms));
   if (absl::Status applied = ApplyProperties(args, *properties, &selection); !applied.ok())
     return Fail(context, applied);
-  // Use the defaults of Kafka's console consumer where they differ from librdkafka's.
+  // Use the defaults of Kafka's console consumer where they differ from librdkafka's, except that aborted records
+  // would pass for data.
   KafkaDefaults defaults = {{"client.id", "console-consumer"},
-                            {"isolation.level", "read_uncommitted"},
+                            {"isolation.level", "read_committed"},
                             {"auto.offset.reset", args.from_beginning ? "earliest" : "latest"}};
   if (!selection.group.empty()) {
     defaults.emplace_back("group.id", selection.group);
@@ -603,7 +608,7 @@ void AddConsoleConsumerCommand(CLI::App* app, Context* context) {
       ->transform(WholeNumber(0, INT32_MAX));
   command->add_option("--group", args->group, "Read as a member of this group, and commit offsets")->type_name("GROUP");
   AddPropertyFlag(command, &args->kafka, "--isolation-level", "isolation.level", "LEVEL",
-                  "read_committed hides the records of open and aborted transactions [read_uncommitted]");
+                  "read_uncommitted also shows the records of open and aborted transactions [read_committed]");
   command
       ->add_option("--formatter-property,--property", args->formatter_properties,
                    "The output format, for example print.key=true or print.timestamp=true; may be repeated")
