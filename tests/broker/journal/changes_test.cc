@@ -299,7 +299,7 @@ TEST_CASE("Opening a log returns the newest producer snapshot at or below its en
 
 TEST_CASE("Retention deletes the oldest segments, and stops at the high watermark", "[journal]") {
   Machine machine;
-  machine.clock.JumpWall(absl::FromUnixMillis(1'700'000'000'000) - machine.clock.WallNow());
+  machine.clock.JumpWall(absl::FromUnixMillis(1'700'000'000'000) - absl::Hours(10) - machine.clock.WallNow());
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
   SegmentLimits limits;
@@ -310,6 +310,7 @@ TEST_CASE("Retention deletes the oldest segments, and stops at the high watermar
     REQUIRE(machine.Append(Key(0), MakeBatch(i, 1, 1, 2000, timestamp), i < 8 ? i + 1 : 8) == absl::OkStatus());
   }
   machine.Settle();
+  machine.clock.JumpWall(absl::Hours(10));
   const auto retain = [&](RetentionLimits wanted) {
     return machine.Ask<Offset>([&](auto done) { machine.journal->Retain(Key(0), wanted, std::move(done)); }).value();
   };

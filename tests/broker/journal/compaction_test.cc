@@ -506,6 +506,26 @@ TEST_CASE("A compacted log still shows where each leader epoch begins", "[journa
   CHECK(log.Records().begin()->second.value == "newest");
 }
 
+TEST_CASE("Compaction counts a backfill's age from its append, and doesn't renew it", "[journal][age]") {
+  Compacted log;
+  for (int i = 0; i < 10; ++i) log.Append({}, {{1000, "a", std::string(2000, 'x')}});
+  log.Append({}, {{1000, "b", std::string(6000, 'x')}});
+  log.machine.Settle();
+  const auto retain = [&](absl::Duration age) {
+    return log.machine
+        .Ask<Offset>([&](auto done) { log.machine.journal->Retain(Key(0), {.age = age}, std::move(done)); })
+        .value();
+  };
+  log.limits.min_lag = absl::Hours(1);
+  log.Compact();
+  CHECK(log.Records().size() == 11);
+  log.machine.clock.JumpWall(absl::Hours(2));
+  log.Compact();
+  CHECK(log.Records().size() == 2);
+  CHECK(retain(absl::Hours(3)) == Offset(0));
+  CHECK(retain(absl::Hours(1)) == Offset(11));
+}
+
 TEST_CASE("Compaction skips records from the last stable offset on, and records that are too young", "[journal]") {
   Compacted log;
   for (int i = 0; i < 10; ++i) log.Append({}, {{kNow, "a", std::string(2000, 'x')}});

@@ -70,6 +70,7 @@ TEST_CASE("catalog, version 1", "[journal]") {
     log.sweep = true;
     log.epochs = {{Epoch(5), Offset(10)}};
     log.segments = {{Offset(10), 700, 1'700'000'000'000, 1'700'000'000'009, Offset(13)}};
+    log.segments[0].appended.wall_ms = 1'700'000'000'010;
     log.runs = {{12352, 70, Offset(14), Offset(14)}};
     log.snapshots = {{Offset(14), 0, 25}};
   });
@@ -77,7 +78,10 @@ TEST_CASE("catalog, version 1", "[journal]") {
   REQUIRE(files.CreateDirectories(kPath).ok());
   REQUIRE(WriteCatalog(&files, kPath, kDirectory, &catalog, [] { return uint64_t{12424}; }).ok());
   const std::string path = absl::StrCat(kPath, "/", CatalogName(12424));
-  CHECK(ToHex(files.Contents(path)) == ToHex(bytes));
+  const std::string trailer = FromHex("08 00 00 00 ed 98 f2 c8 0a 68 e5 cf 8b 01 00 00");
+  CHECK(ToHex(files.Contents(path)) == ToHex(bytes + trailer));
+  const bool is_of_1_1 = GENERATE(false, true);
+  if (is_of_1_1) files.SetContents(path, bytes);
 
   Catalog read;
   const absl::StatusOr<CatalogHeader> header = ReadCatalog(&files, path, kDirectory, &read);
@@ -88,6 +92,7 @@ TEST_CASE("catalog, version 1", "[journal]") {
   CHECK(log.as_of == 12424);
   CHECK(log.end == Offset(15));
   CHECK(log.segments.at(0).max_timestamp_offset == Offset(13));
+  CHECK(log.segments.at(0).appended.wall_ms == (is_of_1_1 ? INT64_MAX : 1'700'000'000'010));
   CHECK(log.runs.at(0).bytes == 70);
   CHECK(log.snapshots.at(0).bytes == 25);
 }

@@ -117,15 +117,18 @@ TEST_CASE("A copied segment's time index ends with its largest timestamp", "[jou
         entries);
 }
 
-TEST_CASE("An imported segment without timestamps ages from the time of the import", "[journal]") {
+TEST_CASE("An imported segment ages from the time of the import", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
   REQUIRE(machine.files.CreateDirectories(kTheirs) == absl::OkStatus());
-  WriteFile(&machine.files, JoinPath(kTheirs, OffsetFileName(Offset(0), kLogSuffix)), MakeBatch(0, 1, 3, 10, -1));
+  WriteFile(&machine.files, JoinPath(kTheirs, OffsetFileName(Offset(0), kLogSuffix)),
+            MakeBatch(0, 1, 3, 10, GENERATE(-1, 1000)));
   REQUIRE(Import(&machine) == absl::OkStatus());
-  machine.Stop();
-  REQUIRE(machine.Start() == absl::OkStatus());
+  if (GENERATE(true, false)) {
+    machine.Stop();
+    REQUIRE(machine.Start() == absl::OkStatus());
+  }
   const RetentionLimits limits{.age = absl::Hours(1)};
   const auto retain = [&] {
     return machine.Ask<Offset>([&](auto done) { machine.journal->Retain(Key(0), limits, std::move(done)); }).value();
