@@ -315,10 +315,11 @@ void AdvanceBehind(const wire::BatchHeader& batch, FetchedRecords* out, std::vec
   const Offset next(batch.next_offset());
   if (next <= out->next) return;
   out->leader_epoch = Epoch(batch.partition_leader_epoch);
-  if (spans->size() == 1 || spans->back().epoch != out->leader_epoch) {
-    spans->push_back({out->next, next, out->leader_epoch});
-  }
-  spans->back().end = out->next = next;
+  const Offset begin = std::exchange(out->next, next);
+  if (spans == nullptr) return;
+  if (spans->size() == 1 || spans->back().epoch != out->leader_epoch)
+    spans->push_back({begin, next, out->leader_epoch});
+  spans->back().end = next;
 }
 
 }  // namespace
@@ -339,7 +340,7 @@ absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw, std::vector<
   FetchedRecords out;
   out.next = raw.from;
   out.leader_epoch = raw.from_epoch;
-  *spans = {{raw.from, raw.from, raw.from_epoch}};
+  if (spans != nullptr) *spans = {{raw.from, raw.from, raw.from_epoch}};
   out.high_watermark = Offset(raw.data.high_watermark);
   AbortedTransactions aborted(raw.data);
   for (const BufferSlice& slice : raw.data.records) {

@@ -63,8 +63,8 @@ void FetchPartition(std::shared_ptr<LocalNode> node, std::shared_ptr<ReadEpochs>
 // If the response refers to a file, the function reads from disk. Decoding stops at the first corrupt batch, and the
 // records before that batch are returned. If the very first batch is corrupt, the function fails with kCorruption.
 // A lack of memory for decompression stops the decoding in the same way, but with kOverloaded.
-// `spans` gets the epochs of the positions from `raw.from` up to the result's `next`.
-absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw, std::vector<EpochSpan>* spans);
+// `spans`, unless null, gets the epochs of the positions from `raw.from` up to the result's `next`.
+absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw, std::vector<EpochSpan>* spans = nullptr);
 
 }  // namespace quorate::client
 

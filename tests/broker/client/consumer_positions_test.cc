@@ -39,7 +39,7 @@ TEST_CASE("Polls return max_poll_records at most, and every record once and in o
 TEST_CASE("Commits, Pause and Seek take effect where max_poll_records has cut a response", "[positions]") {
   GroupCluster cluster(1, 1);
   cluster.Fill(0, 2000);
-  std::unique_ptr<Consumer> consumer = cluster.Subscribe(1);
+  std::unique_ptr<Consumer> consumer = cluster.Subscribe(1, {.commit_last_poll = true});
   const Consumer::Polled first = cluster.PollRecords(*consumer);
   REQUIRE(first.at(0).second.next == Offset(500));
   REQUIRE(consumer->Pause({{"orders", 0}}).ok());
@@ -74,7 +74,7 @@ TEST_CASE("A consumer doesn't commit its last Poll while an exception unwinds", 
   cluster.Fill(0, 1000);
   const int polls = GENERATE(1, 2);
   const auto fail_in_handler = [&] {
-    const std::unique_ptr<Consumer> consumer = cluster.Subscribe(1);
+    const std::unique_ptr<Consumer> consumer = cluster.Subscribe(1, {.commit_last_poll = true});
     for (int i = 0; i < polls; ++i) cluster.PollRecords(*consumer);
     throw std::runtime_error("the database is down");
   };
@@ -82,10 +82,10 @@ TEST_CASE("A consumer doesn't commit its last Poll while an exception unwinds", 
   CHECK(cluster.Committed(1, 0) == (polls - 1) * 500);
 }
 
-TEST_CASE("Without commit_last_poll, only another Poll or a Commit confirms a Poll's records", "[positions]") {
+TEST_CASE("By default, only another Poll or a Commit confirms a Poll's records", "[positions]") {
   GroupCluster cluster(1, 1);
   cluster.Fill(0, 30);
-  std::unique_ptr<Consumer> consumer = cluster.Subscribe(1, {.max_poll_records = 20, .commit_last_poll = false});
+  std::unique_ptr<Consumer> consumer = cluster.Subscribe(1, {.max_poll_records = 20});
   cluster.PollRecords(*consumer);
   cluster.PollRecords(*consumer);
   int64_t expected = 20;

@@ -47,7 +47,7 @@ class TransactionsCluster : public RecordsCluster {
 
 TEST_CASE("A Producer commits records with offsets, aborts, and is fenced by its successor") {
   TransactionsCluster cluster(3);
-  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.read_committed = true, .group_id = "group"});
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.group_id = "group"});
   std::unique_ptr<Producer> zombie;
   for (int node = 1; node <= 3; ++node) {
     std::unique_ptr<Producer> producer = cluster.MakeProducer(node, {.transactional_id = "t"});
@@ -101,8 +101,7 @@ TEST_CASE("A transaction is aborted if its consumer's group has rebalanced") {
   CHECK(KafkaErrorOf(refused) == kafka_errors::kUnknownMemberId);
   CHECK(OutcomeOf(refused) == Outcome::kNotApplied);
   CHECK(commit_as(current, "committed") == absl::OkStatus());
-  CHECK(cluster.ReadAll(*cluster.MakeConsumer(1, {.read_committed = true}), {"out", 0}) ==
-        std::vector<std::string>{"committed"});
+  CHECK(cluster.ReadAll(*cluster.MakeConsumer(1), {"out", 0}) == std::vector<std::string>{"committed"});
 }
 
 TEST_CASE("A Producer goes on after its transaction has timed out") {

@@ -143,10 +143,10 @@ TEST_CASE("A blocked callback makes the producer's buffer fill up, and SendOrWai
   };
   while (sent < 1000 && send(absl::Milliseconds(50))) ++sent;
   CHECK(sent < 110);
-  // The buffer is full, so the producer rejects the records below. Their callbacks queue behind the blocked callback.
+  // The records below can never fit, so the producer rejects them. Their callbacks queue behind the blocked callback.
   // Once 4096 callbacks are queued, the producer delays each further Send by a millisecond.
   const auto before = std::chrono::steady_clock::now();
-  const std::string large(1000, 'x');
+  const std::string large(10'000, 'x');
   for (int i = 0; i < 4096 + 200; ++i) {
     producer->Send({.topic = "orders", .value = large}, [](const absl::StatusOr<RecordPosition>&) {});
   }
