@@ -501,7 +501,9 @@ void HostNode::Capture(CaptureDone done) {
 void HostNode::CaptureForPeer(CaptureDone done) {
   engine_->any_member().routine_comparisons().BeforeCopy(
       kComparisonBeforeCopyMax, [this, done = std::move(done)](const absl::StatusOr<bool>& compared) mutable {
-        compared.ok() ? CaptureIfSound(std::move(done)) : std::move(done)(compared.status());
+        const absl::Status may =
+            compared.ok() ? engine_->any_member().routine_comparisons().CheckUndisputed() : compared.status();
+        may.ok() ? CaptureIfSound(std::move(done)) : std::move(done)(may);
       });
 }
 

@@ -197,6 +197,23 @@ TEST_CASE_METHOD(ComparedCluster, "A leader with changed data gives no copy", "[
   CHECK(CountLogged(1, "event=checkpoint_made") == 0);
 }
 
+TEST_CASE_METHOD(ComparedCluster, "No copy decides between two members that differ, but each can be backed up",
+                 "[routine]") {
+  Found();
+  LeaveThirdBehind();
+  changes[1] = 1;
+  REQUIRE(Start(3).ok());
+  REQUIRE(Await([this] { return Has(1, "checkpoint_failing") && Has(2, "replica_differs"); }));
+  executor().RunFor(absl::Minutes(2));
+  CHECK(At(3).machine->sum < 11);
+  CHECK(Propose(AwaitLeader(), {"0"}).ok());
+  CHECK_FALSE(Backup(2).value().is_confirmed);
+  // The operator sides with member 2.
+  Crash(1);
+  Restart(2);
+  CHECK(Await([this] { return At(3).machine->sum == 11; }));
+}
+
 TEST_CASE_METHOD(ComparedCluster, "A copy waits neither for its receiver nor for a lost majority", "[routine]") {
   Found();
   LeaveThirdBehind();

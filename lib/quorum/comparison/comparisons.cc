@@ -197,6 +197,19 @@ Comparisons::Majority Comparisons::MajorityFor(const Round& round, NodeId node) 
   return Majority::kNone;
 }
 
+absl::Status Comparisons::ConfirmationBy(const Round& round) const {
+  const NodeId self = context_.options.self.id;
+  const absl::StatusOr<std::string>& own = round.result->digests.at(self);
+  if (!own.ok() || MajorityFor(round, self) == Majority::kSame) return own.status();
+  for (const auto& [node, member] : round.members) {
+    const absl::StatusOr<std::string>& digest = round.result->digests.at(node);
+    if (!member.votes || !digest.ok() || digest == own || member.version != context_.options.host_version) continue;
+    return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                     absl::StrCat("voter ", node.value(), " has another state, and no majority has shown this one"));
+  }
+  return MakeError(Reason::kUnreachable, Outcome::kNotApplied, "no majority of the voters has shown this state");
+}
+
 void Comparisons::Tell(Round& round, NodeId node, Question verdict, Majority majority) {
   if (node != context_.options.self.id) return Ask(round.token, node, verdict, majority);
   NoteVerdict(round.token, verdict, majority, [this, node, token = round.token] {
@@ -219,11 +232,7 @@ void Comparisons::AwaitConfirmations(Round& round) {
   Round ended = std::move(rounds_.extract(round.token).mapped());
   if (ended.purpose == Purpose::kRequest) return std::move(ended.done)(*std::move(ended.result));
   Confirm(ended);
-  const NodeId self = context_.options.self.id;
-  absl::Status confirmed = ended.result->digests.at(self).status();
-  if (confirmed.ok() && MajorityFor(ended, self) != Majority::kSame)
-    confirmed = MakeError(Reason::kRefused, Outcome::kNotApplied, "no majority of the voters has shown this state");
-  std::move(ended.screened)(confirmed);
+  std::move(ended.screened)(ConfirmationBy(ended));
 }
 
 void Comparisons::Fail(Round& round, const absl::Status& why) {

@@ -28,7 +28,7 @@ using ConfirmationDone = absl::AnyInvocable<void(absl::StatusOr<bool>) &&>;
 
 class Comparisons {
  public:
-  // OK if a majority of all voters has this member's state.
+  // OK if a majority of all voters has this member's state. Otherwise kCorruption if a voter has shown another.
   using ScreeningDone = absl::AnyInvocable<void(const absl::Status&) &&>;
 
   Comparisons(EngineContext& context, SideLink& link, LeaderCaller& caller)
@@ -93,6 +93,7 @@ class Comparisons {
   void StepLater(Round& round);
   [[nodiscard]] static bool MayReachMajority(const Round& round);
   [[nodiscard]] static Majority MajorityFor(const Round& round, NodeId node);
+  [[nodiscard]] absl::Status ConfirmationBy(const Round& round) const;
   void Tell(Round& round, NodeId node, Question verdict, Majority majority);
   void Confirm(const Round& round);
   void Ask(uint64_t token, NodeId node, Question question, Majority majority = Majority::kNone);

@@ -96,8 +96,8 @@ void RoutineComparisons::EndWaiter(uint64_t number, const absl::Status& confirme
   context_.timer->Cancel(waiter.mapped().timer);
   if (!confirmed.ok() && !context_.is_unsound()) {
     context_.Log(LogLevel::kWarning, "snapshot",
-                 absl::StrCat("event=state_unconfirmed cause=\"no comparison has confirmed this member's state: ",
-                              confirmed.message(), "\" next=\"makes the copy or backup all the same\""));
+                 absl::StrCat("event=state_unconfirmed cause=\"the comparison before a copy or backup failed: ",
+                              confirmed.message(), "\""));
   }
   std::move(waiter.mapped().done)(confirmed.ok());
 }
@@ -115,12 +115,21 @@ void RoutineComparisons::OnResult(uint64_t last_waiter, const absl::Status& conf
   context_.turns.End(Work::kComparison);
   context_.turns.End(Work::kAwaitedComparison);
   if (context_.stopped) return;
+  if (ReasonOf(confirmed) == Reason::kCorruption) dispute_ = confirmed;
   if (!confirmed.ok() && is_due_) DueIn(ExponentialBackoff(kComparisonRetryMin, kComparisonPeriod, failures_++));
   context_.Log(LogLevel::kInfo, "quorum",
                confirmed.ok()
                    ? "event=replicas_compared confirmed=true"
                    : absl::StrCat("event=replicas_compared confirmed=false cause=\"", confirmed.message(), "\""));
   while (!waiters_.empty() && waiters_.begin()->first <= last_waiter) EndWaiter(waiters_.begin()->first, confirmed);
+}
+
+absl::Status RoutineComparisons::CheckUndisputed() const {
+  if (dispute_.ok() || !HasPeers()) return absl::OkStatus();
+  return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                   absl::StrCat("this member gives no copy of its state: ", dispute_.message(),
+                                ". Start the voters that are down. If they have no state, check the data of both "
+                                "members, back up the one that is right, and restore that backup"));
 }
 
 void RoutineComparisons::NoteReplaced() {
@@ -131,6 +140,7 @@ void RoutineComparisons::NoteReplaced() {
 void RoutineComparisons::NoteConfirmed() {
   if (!is_enabled_) return;
   failures_ = 0;
+  dispute_ = absl::OkStatus();
   has_yielded_ = false;
   DueIn(kComparisonPeriod);
 }

@@ -33,6 +33,8 @@ class RoutineComparisons {
   // `done` hears within `patience` whether a majority has this member's state, perhaps inside this call. It gets an
   // error only if the node ends.
   void BeforeCopy(absl::Duration patience, ConfirmationDone done);
+  // Fails while a voter disputes this member's state. A copy would decide that, by making a majority of it.
+  [[nodiscard]] absl::Status CheckUndisputed() const;
   // The state is now a peer's, which has compared it before the copy.
   void NoteReplaced();
   void FailAll(const absl::Status& why);
@@ -64,6 +66,7 @@ class RoutineComparisons {
   int failures_ = 0;         // in a row
   uint64_t due_number_ = 0;  // tells the present timer from one that couldn't be cancelled any more
   Executor::TimerId due_timer_ = Executor::kNoTimer;
+  absl::Status dispute_;  // it lasts until a confirmation, also if that voter falls silent
   uint64_t last_waiter_ = 0;
   std::map<uint64_t, Waiter> waiters_;
 };
