@@ -10,7 +10,6 @@
 #include "absl/time/clock.h"
 #include "exactly_once.h"
 #include "quorate/admin_client.h"
-#include "quorate/blocking.h"
 #include "quorate/consumer.h"
 #include "quorate/node.h"
 #include "quorate/producer.h"
@@ -46,16 +45,13 @@ absl::Status PlaceOrders(quorate::Node* node) {
   if (!producer.ok()) return producer.status();
   for (size_t number = 1; number <= kOrders; ++number) {
     const std::string order = absl::StrCat("order ", number);
-    const auto stored = quorate::Await<absl::StatusOr<quorate::RecordPosition>>(
-        [&](auto done) { (*producer)->Send({.topic = "orders", .key = order, .value = order}, std::move(done)); });
-    if (!stored.ok()) return stored.status();
+    (*producer)->Send({.topic = "orders", .key = order, .value = order}, nullptr);
   }
-  return absl::OkStatus();
+  return (*producer)->Flush(absl::Minutes(1));
 }
 
 absl::StatusOr<std::unique_ptr<quorate::Consumer>> JoinGroup(quorate::Node* node) {
-  auto consumer =
-      quorate::Consumer::Create(node, {.read_committed = true, .group_id = "billing", .auto_commit = false});
+  auto consumer = quorate::Consumer::Create(node, {.group_id = "billing", .auto_commit = false});
   if (!consumer.ok()) return consumer;
   quorate::RebalanceCallbacks callbacks;
   callbacks.on_assigned = [](const auto& partitions) { std::cout << "got " << partitions.size() << " partitions\n"; };
@@ -88,7 +84,7 @@ absl::Status BillOrders(quorate::Node* node) {
 }
 
 absl::Status PrintInvoices(quorate::Node* node) {
-  auto consumer = quorate::Consumer::Create(node, {.read_committed = true});
+  auto consumer = quorate::Consumer::Create(node, {});
   if (!consumer.ok()) return consumer.status();
   absl::Status assigned = (*consumer)->Assign({{"invoices", 0}}, quorate::ReadFrom::Beginning());
   if (!assigned.ok()) return assigned;

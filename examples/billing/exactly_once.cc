@@ -21,11 +21,8 @@ absl::Status Bill(const quorate::Consumer::Polled& orders, quorate::Consumer& co
   for (const auto& [partition, fetched] : orders) {
     for (const quorate::ConsumerRecord& order : fetched.records) {
       const std::string invoice = absl::StrCat("invoice for ", order.value.value_or(""));
-      // A record that fails later aborts the transaction, so it needs no callback.
-      absl::Status sent = producer.SendOrWait({.topic = "invoices", .value = invoice}, nullptr, absl::Minutes(1));
-      if (sent.ok()) continue;
-      quorate::Await<absl::Status>([&](auto done) { producer.AbortTransaction(std::move(done)); }).IgnoreError();
-      return sent;
+      // A record that fails aborts the transaction, so it needs no callback.
+      producer.Send({.topic = "invoices", .value = invoice}, nullptr);
     }
     offsets.positions.emplace_back(partition, fetched.next);
   }

@@ -46,7 +46,7 @@ constexpr TopicRow kTopicRows[] = {
           "Whether old records are deleted by age and size, or compacted to each key's newest record."),
      "log.cleanup.policy"},
     {Long("retention.ms", kField<&TopicSettings::retention_ms>, AtLeast(-1),
-          "Records older than this are deleted; -1: no limit.")
+          "Records are deleted this long after both their timestamp and their append; -1: no limit.")
          .Note("The broker key must not be 0."),
      "log.retention.ms",
      {{"log.retention.minutes", kMinute}, {"log.retention.hours", kHour}}},
