@@ -177,6 +177,19 @@ TEST_CASE("The container image's defaults configure a single node, and add no vo
   CHECK_FALSE(broker.contains("controller.quorum.voters"));
 }
 
+TEST_CASE("Outside the image a node listens only where it is advertised, and has no default directory", "[cli]") {
+  const auto completed = [](PropertyMap properties) {
+    REQUIRE(AddImageDefaults(&properties, /*is_in_image=*/false).ok());
+    CHECK_FALSE(properties.contains("log.dirs"));
+    return properties["listeners"];
+  };
+  CHECK(completed({}) == "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093");
+  CHECK(completed({{"advertised.listeners", "PLAINTEXT://b:1"}}) == "PLAINTEXT://b:1,CONTROLLER://localhost:9093");
+  CHECK(completed({{"process.roles", "broker"}}) == "PLAINTEXT://localhost:9092");
+  CHECK(completed({{"process.roles", "broker"}, {"advertised.listeners", "IN://b:1"}}) == "IN://b:1");
+  CHECK(completed({{"process.roles", "broker"}, {"listeners", "IN://:1"}}) == "IN://:1");
+}
+
 TEST_CASE("A controller listener without a host advertises its listed address, unless that can't be right", "[cli]") {
   const std::string own = "203.0.113.1";  // needs no resolver, and is on no machine
   const auto voters = [](const std::vector<std::string>& hosts) {

@@ -46,6 +46,26 @@ absl::StatusOr<NodeOptions> ParseSaslNode(const std::string& more, std::vector<s
   return options;
 }
 
+TEST_CASE("Beside a broker with logins, a controller listener is open only if its protocol is named", "[config]") {
+  const std::string node = absl::StrCat(R"(process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@localhost:9093
+listeners=SASL_PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093
+inter.broker.listener.name=SASL_PLAINTEXT
+controller.listener.names=CONTROLLER
+log.dirs=/data
+sasl.enabled.mechanisms=PLAIN
+sasl.mechanism.inter.broker.protocol=PLAIN
+listener.name.sasl_plaintext.plain.sasl.jaas.config=)",
+                                        kPlainModuleText, "username=a password=b user_a=b;\n");
+  const auto outcome = [&](const std::string& more) {
+    return ParseServerProperties(node + more, "f", {}, nullptr).status();
+  };
+  CHECK(absl::StrContains(outcome("").message(), "CONTROLLER would let anybody in"));
+  CHECK(outcome("listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT") ==
+        absl::OkStatus());
+}
+
 class ScopedVariable {
  public:
   ScopedVariable(const char* name, const std::string& value) : name_(name) { ::setenv(name, value.c_str(), 1); }

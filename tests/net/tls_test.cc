@@ -580,5 +580,31 @@ TEST_CASE("A member's certificate must be valid now, and fit the roles that the 
   CHECK(check(for_server, ca, kRequired, false) == "OK");
 }
 
+TEST_CASE("By default only a certificate that a named trust store accepts gives a principal", "[net]") {
+  const TestAuthority authority;
+  TlsOptions options = authority.Server(TlsOptions().client_auth);
+  options.protocols = {GENERATE("TLSv1.2", "TLSv1.3")};
+  TlsPort port(options);
+  const auto visit_with = [&](const TlsCertificate& own) { return port.Visit(TlsOptionsOf(own, authority.own())); };
+  CHECK(port.Visit(authority.Client("alice")) == "User:CN=alice");
+  // Members that were never asked for a certificate may have one that is only meant for servers.
+  CHECK(visit_with(IssueOnlyFor(authority, "serverAuth")) == "User:CN=serverAuth");
+  CHECK(visit_with({}) == "User:ANONYMOUS");
+  CHECK(visit_with(TestAuthority("another").Issue({"alice"})) == "User:ANONYMOUS");
+  CHECK(visit_with(authority.Issue({"alice", {}, -absl::Hours(1)})) == "User:ANONYMOUS");
+  // A client can't act as an authority.
+  const TlsCertificate alice = authority.Issue({"alice"});
+  TlsCertificate forged = IssueCertificate(alice, {"member"}).value();
+  forged.certificate_pem += alice.certificate_pem;
+  CHECK(visit_with(forged) == "User:ANONYMOUS");
+
+  const testing::TempDir dir;
+  ::setenv("SSL_CERT_FILE", dir.Write("system.pem", authority.own().certificate_pem).c_str(), 1);
+  options.trust_pem = "";
+  TlsPort with_system_store(options);
+  ::unsetenv("SSL_CERT_FILE");
+  CHECK(with_system_store.Visit(authority.Client("alice")) == "User:ANONYMOUS");
+}
+
 }  // namespace
 }  // namespace quorate::net

@@ -15,7 +15,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/blocking.h"
-#include "quorate/log_sinks.h"
 #include "quorate/proposal_client.h"
 #include "quorate/quorum_member.h"
 #include "quorate/system.h"
@@ -180,33 +179,28 @@ TEST_CASE("A remote client meets authorize and validate") {
   CHECK(site.tallies[1].count == 1);
 }
 
-TEST_CASE("A method of attach_rpc meets authorize if it names its operation") {
-  struct Unchecked final : LogSink {
-    [[nodiscard]] bool Enabled(LogLevel /*level*/) const override { return true; }
-    void Write(LogLevel /*level*/, absl::string_view /*component*/, absl::string_view line) override {
-      if (line.find("methods_unchecked") != absl::string_view::npos) lines.emplace_back(line);
-    }
-    std::vector<std::string> lines;
-  };
+TEST_CASE("An application's method meets authorize with its listed operation, or else with kAdminister") {
   Site site;
-  const auto sink = std::make_shared<Unchecked>();
   const auto open = [&](const char* listed) {
     QuorumMemberOptions options = site.Options();
-    options.log_sink = sink;
     options.tls = site.Tls({"member", {"127.0.0.1"}});
     options.authorize = [](const MemberAccess& access) {
       return access.operation != MemberAccess::Operation::kAdminister || access.principal == "User:CN=operator";
     };
     options.attach_rpc = [](QuorumNode* /*node*/, RpcServer* server) {
-      for (const char* method : {"/own/Backup", "/own/Ping", "/own/Time"})
+      for (const char* method : {"/own/Backup", "/own/Ping"})
         server->Handle(method, [](const RpcRequest&, RpcReply reply) { std::move(reply)(std::string()); });
       return absl::OkStatus();
     };
-    options.rpc_operations[listed] = MemberAccess::Operation::kAdminister;
+    options.attach = [](QuorumNode* /*node*/, GrpcListener* port) {
+      port->Handle("/own/Wipe", [](const RpcRequest&, RpcReply reply) { std::move(reply)(std::string()); });
+      return absl::OkStatus();
+    };
+    options.rpc_operations[listed] = MemberAccess::Operation::kRead;
     return QuorumMember::Open(std::move(options));
   };
-  CHECK_THAT(open("/own/backup").status().ToString(), Contains("no such method"));
-  const auto member = open("/own/Backup").value();
+  CHECK_THAT(open("/own/ping").status().ToString(), Contains("no such method"));
+  const auto member = open("/own/Ping").value();
   for (const bool by_grpc : {false, true}) {
     const auto call = [&](const char* user, const char* method) {
       const GrpcRpcClientOptions options{.connect_timeout = kLongWait, .tls = site.Tls({user})};
@@ -215,12 +209,12 @@ TEST_CASE("A method of attach_rpc meets authorize if it names its operation") {
       const auto send = [&](auto done) { client->Call(port, method, "", kLongWait, std::move(done)); };
       return Await<absl::StatusOr<std::string>>(send).status().ToString();
     };
-    CHECK(call("operator", "/own/Backup") == "OK");
-    CHECK_THAT(call("alice", "/own/Backup"), Contains("may not use /own/Backup"));
+    for (const char* omitted : {"/own/Backup", "/own/Wipe"}) {
+      CHECK(call("operator", omitted) == "OK");
+      CHECK_THAT(call("alice", omitted), Contains(absl::StrCat("may not use ", omitted)));
+    }
     CHECK(call("alice", "/own/Ping") == "OK");
   }
-  REQUIRE(sink->lines.size() == 1);
-  CHECK_THAT(sink->lines.front(), Contains("methods=/own/Ping,/own/Time "));
 }
 
 TEST_CASE("A certificate that peers would refuse is a problem from the start") {

@@ -228,6 +228,23 @@ def only_listener_variables() -> None:
             require(remedy in refusal("server", "--env", **variables | more), f"{more} isn't explained")
 
 
+def variables_outside_the_image() -> None:
+    """The default ports are free only in this namespace."""
+    def listening() -> set[str]:
+        return {line.split()[3].rpartition(":")[0] for line in Nodes.run("ss", "-Hltn").splitlines()}
+
+    with tempfile.TemporaryDirectory() as folder:
+        log = Path(folder) / "log"
+        with running(log, "server", "--env", KAFKA_LOG_DIRS=f"{folder}/data") as node:
+            await_line(node, log, READY)
+            require(listening() <= {"127.0.0.1", "[::1]"}, f"the node listens at {listening()}")
+            write("localhost:9092", b"hello")
+        require("log.dirs" in refusal("server", "--env"), "the node chooses a directory by itself")
+        with running(log, "server", "--env", QUORATE_IMAGE_ROOT=folder) as node:
+            await_line(node, log, READY)
+            require(bool(listening() & {"*", "0.0.0.0", "[::]"}), f"the image listens only at {listening()}")
+
+
 def make_network() -> None:
     script = ["mount -t tmpfs tmpfs /run", "ip link set lo up",
               "ip link add lan up address 02:00:00:00:00:01 type bridge",
@@ -249,4 +266,4 @@ if __name__ == "__main__":
     make_network()
     run_cases(static_voters, initial_controllers_on_clones, founder_loses_disk, founder_moves, stored_names_unknown,
               broker_on_other_network, outdated_entry, certificates_for_names, names_that_stay,
-              only_listener_variables)
+              only_listener_variables, variables_outside_the_image)
