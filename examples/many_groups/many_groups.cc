@@ -38,7 +38,7 @@ class Counters {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (event.kind == quorate::GroupEvent::Kind::kRemoved) {
       replicas_.erase(event.group);
-      return Complain(host.DeleteGroup(event.group));
+      return Complain(host.DeleteGroup(event.group, event.generation));
     }
     Replica& replica = replicas_[event.group];
     auto node = host.OpenGroup({.cluster_id = event.group}, &replica.counter);

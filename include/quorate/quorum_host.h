@@ -97,10 +97,11 @@ struct GroupDependencies {
 struct GroupEvent {
   enum class Kind : uint8_t {
     kAdded,    // this host has a replica of the group: open it
-    kRemoved,  // the group no longer needs this replica: destroy the node, and call DeleteGroup
+    kRemoved,  // the group no longer needs this replica: destroy the node, and call DeleteGroup with `generation`
   };
   Kind kind = Kind::kAdded;
   ClusterId group = {};
+  uint32_t generation = 0;  // of this replica (QuorumHost::CreateGroup)
 };
 
 struct PeerHostStatus {
@@ -172,9 +173,12 @@ class QuorumHost {
   }
 
   // Erases this host's replica, whose node must have been shut down. A tombstone keeps it from coming back by itself.
-  // Call it on each host to delete the group. May be repeated.
-  virtual absl::Status DeleteGroup(ClusterId group) = 0;
+  // Call it on each host to delete the group. May be repeated. It refuses a replica of another generation (kRefused),
+  // so a late call leaves the next group of that id alone.
+  virtual absl::Status DeleteGroup(ClusterId group, uint32_t generation = 0) = 0;
   [[nodiscard]] virtual std::vector<ClusterId> Groups() const = 0;  // sorted; open or not
+  // The generation of this host's replica; nullopt if it has none.
+  [[nodiscard]] virtual std::optional<uint32_t> GenerationOf(ClusterId /*group*/) const { return std::nullopt; }
 
   // Reports each present group as added, and then every change. Groups also arrive by MoveGroup, and come back by
   // themselves after a lost disk. `watcher` runs on one thread at a time, may block, and may call the host. It replaces

@@ -123,11 +123,17 @@ class ThreadedHost final : public QuorumHost {
     return host_->OpenGroup(std::move(options), dependencies);
   }
 
-  absl::Status DeleteGroup(ClusterId group) override {
-    return AwaitDisk([&](Done done) { host_->catalog().Delete(group, std::move(done)); });
+  absl::Status DeleteGroup(ClusterId group, uint32_t generation) override {
+    return AwaitDisk([&](Done done) { host_->catalog().Delete(group, std::move(done), generation); });
   }
 
   [[nodiscard]] std::vector<ClusterId> Groups() const override { return host_->catalog().Groups(); }
+
+  [[nodiscard]] std::optional<uint32_t> GenerationOf(ClusterId group) const override {
+    const std::optional<Definition> replica = host_->catalog().Find(group);
+    if (!replica.has_value() || replica->origin == Definition::Origin::kDeleted) return std::nullopt;
+    return replica->generation;
+  }
 
   void WatchGroups(absl::AnyInvocable<void(const GroupEvent&)> watcher) override {
     host_->catalog().Watch([host = host_.get(), watcher = std::move(watcher)](const GroupEvent& event) mutable {

@@ -185,13 +185,17 @@ void GroupCatalog::Accept(const ClusterId& group, const Definition& definition) 
   }
 }
 
-void GroupCatalog::Delete(const ClusterId& group, Done done) {
+void GroupCatalog::Delete(const ClusterId& group, Done done, std::optional<uint32_t> generation) {
   absl::Status refusal;
   {
     SharedLog::Change change(*parts_.log);
     const std::optional<Definition> old = DefinitionIn(change, group);
     refusal = change.status();
     if (!old.has_value()) refusal.Update(RefuseGroup(Reason::kInvalidArgument, group, "isn't on this host"));
+    if (IsLive(old) && generation.value_or(old->generation) != old->generation) {
+      refusal.Update(RefuseGroup(Reason::kRefused, group, "exists here in generation ", old->generation, ", not ",
+                                 *generation, ", and is kept"));
+    }
     if (refusal.ok() && change.groups().at(group).stores > 0) refusal = InUse(group);
     if (refusal.ok()) {
       if (IsLive(old)) {
@@ -364,13 +368,14 @@ void GroupCatalog::Announce(GroupEvent event, DirectoryId directory) {
 }
 
 // The event is dropped if its replica has been deleted meanwhile, or if the watcher knows it already.
-void GroupCatalog::Tell(const GroupEvent& event, const DirectoryId& directory) {
+void GroupCatalog::Tell(GroupEvent event, const DirectoryId& directory) {
   const std::optional<Definition> definition = Find(event.group);
   if (!IsLive(definition) || definition->directory != directory) return;
   Told& told = told_[event.group];
   if (told.directory == directory && told.kind >= event.kind) return;
   told = {directory, event.kind};
   if (!watcher_ || is_stopping_) return;
+  event.generation = definition->generation;
   const absl::Status called = quorum::Guarded("the watcher of the groups failed", [&] {
     watcher_(event);
     return absl::OkStatus();

@@ -58,7 +58,8 @@ class GroupCatalog {
   void Create(absl::Span<const ClusterId> groups, const Definition& definition, Done done);
   // Another host wants this one in its group. A deleted replica comes back only as an observer.
   void Accept(const ClusterId& group, const Definition& definition);
-  void Delete(const ClusterId& group, Done done);
+  // With `generation`, it refuses a replica of any other.
+  void Delete(const ClusterId& group, Done done, std::optional<uint32_t> generation = std::nullopt);
   // The group still wants this host, but gave the seat to another disk. Delete then replaces the replica by a new one.
   void NoteDisplaced(DirectoryId replica);
   // `reached` is an epoch that the group is known to have had. With it, `accept_loss` also allows an empty replica.
@@ -96,7 +97,7 @@ class GroupCatalog {
   [[nodiscard]] std::string RestoreOf(const ClusterId& group) const;
   void Define(SharedLog::Change& change, const ClusterId& group, Definition definition);
   absl::Status RemoveFolder(const ClusterId& group, const DirectoryId& replica);  // blocks
-  void Tell(const GroupEvent& event, const DirectoryId& directory);
+  void Tell(GroupEvent event, const DirectoryId& directory);
 
   const Parts parts_;
   const std::string folder_;
