@@ -126,8 +126,7 @@ constexpr ProblemKind kOfNodes[] = {
     {"topic_missing", kWarning, kReadiness, "Remove the cause, or stop declaring the topic"},
     {"topic_missing/others", kWarning, kNothing, "Start or update the other instances that declare it"},
     {"topic_missing/deleted", kWarning, kNothing,
-     "To restore it, run quorate partitions restore, and restart no instance before. Otherwise create the topic, "
-     "restart an instance, or stop declaring it"},
+     "Run quorate partitions restore or quorate topics --create, or stop declaring it"},
     {"topic_differs", kNotice, kNothing,
      "Change the declaration, or the topic with quorate topics --alter or quorate configs --alter"},
     {"clients_refused", kNotice, kNothing,

@@ -26,6 +26,7 @@
 #include "controller/errors.h"
 #include "controller/imports.h"
 #include "metadata/default_replicas.h"
+#include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
 #include "metadata/raft_groups.h"
@@ -332,7 +333,7 @@ absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& to
   std::vector<absl::string_view> without_value;
   for (const CreateTopicsRequest::Config& config : topic.configs) {
     if (config.key == kImportLeaderEpochKey) continue;  // see ImportEpochOf
-    if (config.key == metadata::kRaftFormerIdKey) continue;
+    if (config.key == metadata::kRaftFormerIdKey || config.key == metadata::kDeclaredKey) continue;
     if (!config.value.has_value()) without_value.push_back(config.key);
     values.insert_or_assign(config.key, config.value.value_or(""));
   }

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/voter_check.h"
 #include "controller/configs.h"
+#include "controller/deleted_topics.h"
 #include "controller/errors.h"
 #include "controller/isr.h"
 #include "controller/recovery.h"
@@ -380,6 +381,9 @@ absl::StatusOr<BrokerHeartbeatResponse> Heartbeat(const BrokerHeartbeatRequest& 
   }
   sessions.Touch(request.broker, now);
   sessions.SetMetadataOffset(request.broker, request.current_metadata_offset);
+  // Before its registration, a node takes its metadata for old, and acts on no deletion.
+  if (HasAppliedRegistration(request, image))
+    NoteKnownDeletions(request.broker, request.current_metadata_offset, config.slice_records, draft);
 
   const BrokerInfo current = *broker;  // the image changes below
   const BrokerState before = StateOf(current);

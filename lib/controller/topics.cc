@@ -17,6 +17,7 @@
 #include "base/utf8.h"
 #include "controller/bounds.h"
 #include "controller/configs.h"
+#include "controller/deleted_topics.h"
 #include "controller/errors.h"
 #include "controller/imports.h"
 #include "controller/new_partitions.h"
@@ -161,6 +162,7 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
                                                       Random& random, Taken& taken, Draft& draft) {
   const MetadataImage& image = draft.image();
   if (absl::Status status = CheckName(asked.name, image, taken); !status.ok()) return status;
+  if (absl::Status status = CheckMayRevive(asked, image); !status.ok()) return status;
   const absl::StatusOr<ConfigMap> configs = ConfigsOfNewTopic(asked, image);
   if (!configs.ok()) return configs.status();
   const absl::StatusOr<std::optional<int32_t>> import_epoch = ImportEpochOf(asked, image);
@@ -285,6 +287,9 @@ void ForEachMissingReplica(const ControllerConfig& config, const MetadataImage& 
 
 absl::StatusOr<CreateTopicsResponse> CreateTopics(const CreateTopicsRequest& request, const ControllerConfig& config,
                                                   Random& random, Portion& portion, Draft& draft) {
+  // A repetition would find the topics of an earlier portion.
+  if (absl::Status waits = CheckDeletionsReported(request, draft.image()); !waits.ok() && portion.from == 0)
+    return waits;
   absl::flat_hash_map<absl::string_view, int> times;
   for (const AskedTopic& asked : request.topics) ++times[asked.name];
   const bool may_be_cut = MayBeCut(request, config);
@@ -352,7 +357,7 @@ absl::StatusOr<DeleteTopicsResponse> DeleteTopics(const DeleteTopicsRequest& req
       answer.name = std::string(topic->name);
       answer.id = topic->id;
       if (times[topic->id] == 1) {
-        draft.Add(metadata::RemoveTopicRecord{topic->id});
+        RemoveTopic(*topic, draft);
         work += 1 + static_cast<size_t>(topic->partition_count) / metadata::ImageBuilder::kRemovalsPerRecord;
       } else {
         answer.status = MakeKafkaError(kInvalidRequest, asked.name ? "Duplicate topic name." : "Duplicate topic id.");

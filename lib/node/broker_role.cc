@@ -8,6 +8,7 @@
 #include "cluster/health/monitor/member_parts.h"
 #include "cluster/sharded_state/plane.h"
 #include "config/property_defaults.h"
+#include "metadata/deleted_topics_section.h"
 #include "metadata/former_epoch.h"
 #include "metadata/hosting.h"
 #include "metadata/records.h"
@@ -169,6 +170,10 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
     return broker != nullptr && others_wait(*broker);
   });
   if (delta.everything) image->ForEachBroker([&](const BrokerInfo& broker) { return !(report = others_wait(broker)); });
+  // Likewise, a deleted topic's name stays taken until this node's heartbeat.
+  report = report || std::ranges::any_of(delta.topics_deleted, [&image](const MetadataDelta::Topic& topic) {
+             return metadata::FindDeletedTopic(*image, topic.name) != nullptr;
+           });
   if (report) lifecycle_->ReportMetadata();
 }
 

@@ -13,6 +13,7 @@
 #include "config/auto_creation.h"
 #include "config/keys.h"
 #include "controller/topics.h"
+#include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "metadata/raft_groups.h"
 #include "metadata/version_gate.h"
@@ -171,9 +172,9 @@ void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(
   raft_topics::PlaneOptions raft{.configure_host = std::move(configure_host)};
   member->features.push_back({std::string(metadata::kDeclaringFeature)});
   for (const DeclaredTopic& topic : topics) {
-    // Every broker hosts a Kafka topic, and the controller would keep a registered name free for an application's.
-    if (topic.kind == TopicKind::kRecords) continue;
-    member->features.push_back({absl::StrCat(metadata::kTopicFeaturePrefix, topic.name)});
+    const bool is_kafka = topic.kind == TopicKind::kRecords;
+    member->features.push_back(
+        {absl::StrCat(is_kafka ? metadata::kKafkaTopicFeaturePrefix : metadata::kTopicFeaturePrefix, topic.name)});
     if (topic.state_machines != nullptr) raft.topics[topic.name] = {topic.state_machines, topic.configure_group};
   }
   if (!raft.topics.empty()) member->raft = raft_topics::Plane::Make(std::move(raft));
@@ -190,7 +191,9 @@ void DeclaredTopics::NoteSeen(const MetadataImage& image) {
   // Before the node's own registration, the image may be of the past, with a topic that has since been deleted.
   const BrokerInfo* self = image.FindBroker(self_);
   if (self == nullptr || self->epoch != registration_) return;
-  std::erase_if(unseen_, [&](const auto& topic) { return image.FindTopic(topic.first).has_value(); });
+  std::erase_if(unseen_, [&](const auto& topic) {
+    return image.FindTopic(topic.first).has_value() || metadata::FindDeletedTopic(image, topic.first) != nullptr;
+  });
 }
 
 bool DeclaredTopics::CreateMissing(Node& node, const raft_topics::Plane* plane, Instant now) {
@@ -238,6 +241,10 @@ bool DeclaredTopics::CreateMissing(Node& node, const raft_topics::Plane* plane, 
   // M-206. The controller takes one former id in a request.
   for (const NewTopic& topic : returning)
     node.CreateTopics({topic}, /*validate_only=*/false, kDeclarationTimeout, answered);
+  // The controller's metadata may have a deletion that this node's lack.
+  if (node.image()->quorate_version() >= kQuorateVersionSafeDefaults) {
+    for (NewTopic& topic : missing) topic.configs[std::string(metadata::kDeclaredKey)] = "true";
+  }
   if (!missing.empty()) node.CreateTopics(std::move(missing), /*validate_only=*/false, kDeclarationTimeout, answered);
   return true;
 }

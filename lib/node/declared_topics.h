@@ -3,7 +3,7 @@
 // Creates a ClusterMember's missing topics, and compares the existing ones with their declarations.
 //
 // A topic that this instance has seen is never created again. An operator could otherwise not delete it, nor create it
-// anew with other settings, while any instance runs.
+// anew with other settings, while any instance runs. Neither is one with a tombstone, which outlives restarts.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_DECLARED_TOPICS_H_

@@ -29,9 +29,11 @@ bool GetsGrace(const ControllerCall& call) {
   return !call.idempotent || !call.cluster.has_value();
 }
 
-// A growth waits for the previous one's hand-over (controller/terms.h). Kafka's clients wouldn't repeat it themselves.
+// A growth waits for the previous one's hand-over (controller/terms.h), and a topic for the nodes of its deleted
+// namesake (controller/deleted_topics.h). Kafka's clients wouldn't repeat either themselves.
 bool AwaitsHandOver(const ControllerCall& call, const absl::Status& error) {
-  return call.method == kCreatePartitions && ReasonOf(error) == Reason::kChangePending;
+  return (call.method == kCreatePartitions || call.method == kCreateTopics) &&
+         ReasonOf(error) == Reason::kChangePending;
 }
 
 bool IsWorthRepeating(const ControllerCall& call, const absl::Status& error) {

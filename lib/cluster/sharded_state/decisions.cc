@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "metadata/deleted_topics_section.h"
 #include "metadata/raft_founders.h"
 #include "metadata/raft_groups.h"
 #include "quorum/membership/voter_plan.h"
@@ -58,6 +59,9 @@ std::optional<Step> NextStep(const GroupView& group, const ReplicaList& wanted, 
 KnownTopic::State StateOf(const MetadataImage& image, const KnownTopic& topic, bool saw_deletion, bool was_recovered) {
   if (image.FindTopic(topic.id).has_value()) return KnownTopic::State::kLive;
   if (saw_deletion || topic.state == KnownTopic::State::kDeleted) return KnownTopic::State::kDeleted;
+  // A node that catches up by a snapshot applies no deletion.
+  const metadata::DeletedTopicRecord* const tombstone = metadata::FindDeletedTopic(image, topic.name);
+  if (tombstone != nullptr && tombstone->id == topic.id) return KnownTopic::State::kDeleted;
   const bool may_be_newer =
       topic.state != KnownTopic::State::kLive || was_recovered || image.has_unconfirmed_recovery();
   if (topic.state == KnownTopic::State::kStray || !may_be_newer) return KnownTopic::State::kStray;

@@ -21,6 +21,7 @@
 #include "config/auto_creation.h"
 #include "config/option_fields.h"
 #include "controller/topics.h"
+#include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "wire/errors.h"
 
@@ -321,6 +322,8 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
       if (creator == nullptr || !creator->auto_create_topics)
         return std::move(reply)(MakeResponse(backend, *image, call, request));
       std::erase_if(missing, std::bind_front(&config::IsExcludedFromAutoCreation, std::cref(PropertiesOf(*creator))));
+      std::erase_if(missing,
+                    [&](const std::string& name) { return metadata::FindDeletedTopic(*image, name) != nullptr; });
       RefusedTopics excess = TakeExcess(*creator, *image, &missing);
       if (missing.empty()) return std::move(reply)(WithRefusals(MakeResponse(backend, *image, call, request), excess));
       CreateTopicsAndThen(backend, call, AutoCreation(PropertiesOf(*creator), std::move(missing)),
