@@ -57,7 +57,7 @@ struct QuorumMemberOptions {
   // For applications that don't set `members`. If the directory is unformatted, Open formats it with this identity, or
   // fails with kNotFormatted if the field is unset. A member that returns empty votes only after it has caught up, even
   // under its old directory id. But a member whose initial voters are only itself founds a second quorum on an empty
-  // disk. So may an empty majority that can't reach the others, unless `quorum.founding` is Founding::kAll.
+  // disk.
   std::optional<DirectoryIdentity> format_if_empty = {};
   // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. If
   // `listener.serve_tcp` is false, they use only gRPC.
@@ -80,8 +80,7 @@ struct QuorumMemberOptions {
 
   // The safe start: set all three of the following fields, and leave `format_if_empty` and `quorum.initial_voters`
   // unset. Open then formats an empty directory, and refuses one of another cluster (kWrongCluster) or member
-  // (kWrongReplica). Unless `quorum.founding` is Founding::kNever, it sets that to kAll, so a new quorum begins only
-  // once all its members run.
+  // (kWrongReplica). A new quorum begins only once all its members run.
   //
   // Any text (quorate/cluster_name.h). For a directory that was formatted with a ClusterId, pass that id's ToString().
   std::string cluster_name = {};

@@ -85,7 +85,7 @@ struct QuorumOptions {
   // The pause between two background checks of the log and the snapshots. 0: damage is found only when it is read.
   absl::Duration scrub_interval = absl::Minutes(10);
   // When empty members may found the quorum (quorate/history.h).
-  Founding founding = Founding::kMajority;
+  Founding founding = Founding::kDefault;
   // The state machine already has data, with which a new quorum begins. This node must found it as the only voter. The
   // others join empty, and copy its state. Unset it once this node has been ready.
   bool existing_state = false;

@@ -69,7 +69,7 @@ void UseMembers(const std::vector<Voter>& voters, QuorumMemberOptions* options) 
   QuorumOptions& quorum = options->quorum;
   // A voter without a directory id is a static seat, which its member takes again from a new disk (raft/joining.h).
   quorum.initial_voters = voters;
-  if (quorum.founding != Founding::kNever) quorum.founding = Founding::kAll;
+  if (quorum.founding == Founding::kDefault) quorum.founding = Founding::kAll;
   // The log's voter set overrides initial_voters. Bootstrap servers still find the members whose addresses have
   // changed.
   for (const Voter& voter : voters) {
