@@ -12,6 +12,9 @@
 // It speaks Kafka's protocol, so it works with Apache Kafka, too. There, fields that Kafka doesn't report keep their
 // defaults, and dry runs of voter changes and TransferLeadership fail with UNSUPPORTED_VERSION.
 //
+// It keeps the first cluster and history that it meets, and leaves them only for a recovery. Servers of any other give
+// kWrongCluster.
+//
 // Calls block, at most for `timeout`; they try the next server when one can't be reached, and again
 // while there is no leader. All are thread-safe. A call's error is about the whole call; what
 // happened to each topic is in its result.

@@ -14,6 +14,9 @@
 // Two ways to the leader, with the same answers: over one stream, on which many proposals share a message; or by one
 // unary call each, for where streams aren't welcome. The stream takes a fraction of the CPU.
 //
+// It keeps the first cluster and history that serve it, and leaves them only for a restore or a recovery. A cluster
+// that was founded again gets none of its calls.
+//
 // With `topic`, the servers are ClusterMembers, and each call names a key (docs/manual/sharded-state.md).
 //
 // Every callback runs exactly once, on a thread of the client's or - when the answer is known at once - inside the
@@ -64,7 +67,7 @@ struct ProposalClientOptions {
   // attempts.
   bool exactly_once = false;
   std::optional<TlsOptions> tls = {};  // nullopt: plain connections
-  // If set, only this cluster's servers take the calls, even if another cluster takes over an address. It is
+  // If set, only this cluster's servers take even the first call, whoever has their addresses. It is
   // QuorumMemberOptions::cluster_name, or a ClusterId's text. The servers need release 0.5.
   std::string cluster_name = {};
   // A topic with state machines. `servers` are then addresses in ClusterMemberOptions::members, or any instance's

@@ -202,6 +202,9 @@ struct QuorumDescription {
   // The epoch of the log's last record. The better of two logs has the higher one, and only then the higher log_end.
   // Zero from an AdminClient.
   Epoch log_epoch = {};
+  // How `history` began. An AdminClient reports neither.
+  HistoryId parent_history = {};  // the one that it was recovered from, or zero
+  bool is_restored = false;       // it or an ancestor began with a backup, or with existing state
 };
 
 class QuorumNode {

@@ -279,11 +279,14 @@ absl::StatusOr<raft_topics::KnownTopic> KeyService::FindTopic(const std::string&
 
 service::KeyRoutes KeyService::RoutesOf(const raft_topics::KnownTopic& topic) const {
   service::KeyRoutes routes{.cluster = parts_.cluster, .topic_id = topic.id.value()};
+  routes.identity = port_.identity();
   if (parts_.member->raft != nullptr) routes.hosts = parts_.member->raft->Hosts();
   routes.hosts[parts_.self] = port_.address;
   routes.replicas.resize(static_cast<size_t>(topic.partitions));
   const MetadataImagePtr image = parts_.member->image();
   if (!image->FindTopic(topic.id).has_value()) return routes;
+  // A cluster that has lost all disks is founded anew, and then gets its topics back one by one.
+  routes.identity.is_restored |= image->TopicConfigs(topic.id).contains(kRaftRestoreKey);
   routes.version = {image->provenance().epoch, image->provenance().end};
   image->ForEachBroker([&](const BrokerInfo& broker) {
     if (!metadata::CanHost(broker, TopicKind::kRaft)) return true;

@@ -175,6 +175,7 @@ absl::Status NodeImpl::StartParts() {
   MakeEngine(*std::move(transport));
   ReportListenProblems(options_, quorum_options_, ports_, &engine_->problems());
   InstanceParts instance{&ports_, requests_.get(), std::bind_front(&NodeImpl::HaltBecause, this), {.access = &access_}};
+  instance.port.identity = std::bind_front(&StatusBoard::identity, &status_);
   instance.port.run_callback = [this](absl::FunctionRef<void()> run) { hub_.CallHost("a call by key", run); };
   if (absl::Status opened = OpenInstancePort(options_, dependencies_, std::move(instance)); !opened.ok()) return opened;
   if (raft_ != nullptr) desk_ = std::make_shared<raft_topics::ReplicaDesk>(raft_, this, dependencies_);
@@ -241,6 +242,7 @@ absl::Status NodeImpl::OpenProtocolServer() {
   parts.log_sink = dependencies_.log_sink;
   parts.requests = requests_.get();
   parts.access = &access_;
+  parts.identity = std::bind_front(&StatusBoard::identity, &status_);
   parts.controller = channel_.get();
   parts.client = rpc_client_.get();
   parts.faults = dependencies_.faults;
@@ -442,6 +444,7 @@ void NodeImpl::OnLeadership(const Leadership& leadership) {
 
 void NodeImpl::OnHistory(const raft::HistoryStatus& history) {
   scram_users_->SetHistory(history.id);
+  status_.SetIdentity(quorum_options_.cluster_id, history);
   status_.Update([&](NodeStatus& status) {
     // A broker serves without its vote. The health rule controller_not_voting reports it.
     status.quorum_problem = history.removed && options_.is_broker ? "" : history.not_ready;

@@ -78,7 +78,8 @@ kafka::NodeFacts FactsForApiVersions(const ServerDependencies& given) {
   return {.cluster_id = given.cluster_id,
           .node_id = given.options->id,
           .supported_features = given.features,
-          .image = [requests = given.requests] { return requests->Image(); }};
+          .image = [requests = given.requests] { return requests->Image(); },
+          .identity = given.identity};
 }
 
 uint64_t ResponseBytesMax(const config::Values& properties) {

@@ -65,6 +65,7 @@ struct ServerDependencies {
   std::function<void(absl::Status)> on_disk_failed;
   kafka::ShardMessagesHandler shard_messages;  // null without an application's data plane
   kafka::RaftReplicasHandler raft_replicas;    // null without Raft topics
+  std::function<ClusterIdentity()> identity;
 };
 
 // A read barrier, as ReplicasDependencies::metadata_barrier describes it.

@@ -7,6 +7,7 @@
 #include "base/final_error.h"
 #include "base/text.h"
 #include "quorate/status.h"
+#include "security/history_digest.h"
 
 namespace quorate::node {
 namespace {
@@ -27,6 +28,17 @@ void StatusBoard::Update(absl::FunctionRef<void(NodeStatus&)> change) {
   const std::lock_guard<std::mutex> lock(mutex_);
   change(state_);
   changed_.notify_all();
+}
+
+void StatusBoard::SetIdentity(const ClusterId& cluster, const raft::HistoryStatus& history) {
+  const ClusterIdentity identity = security::IdentityOf(cluster, history.id, history.parent, history.is_restored);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  identity_ = identity;
+}
+
+ClusterIdentity StatusBoard::identity() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return identity_;
 }
 
 void StatusBoard::SetMetadataEpoch(Epoch epoch) {

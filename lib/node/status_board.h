@@ -13,7 +13,9 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/cluster_identity.h"
 #include "quorate/node.h"
+#include "quorate/raft/core.h"
 
 namespace quorate::node {
 
@@ -27,14 +29,17 @@ class StatusBoard {
   void EndWaits();
 
   [[nodiscard]] NodeStatus Get() const;
+  void SetIdentity(const ClusterId& cluster, const raft::HistoryStatus& history);
+  [[nodiscard]] ClusterIdentity identity() const;  // what this node tells quorate's own clients
   absl::Status WaitUntilBrokerRunning(absl::Duration timeout);
   // Waits until the quorum has a leader that has committed a record in its epoch. On a timeout, the callback
   // `why_no_leader` supplies the error message. The lock isn't held during that callback.
   absl::Status WaitUntilQuorumUsable(absl::Duration timeout, absl::FunctionRef<std::string()> why_no_leader);
 
  private:
-  mutable std::mutex mutex_;  // guards state_, metadata_epoch_ and ends_
+  mutable std::mutex mutex_;  // guards state_, identity_, metadata_epoch_ and ends_
   NodeStatus state_;
+  ClusterIdentity identity_;
   Epoch metadata_epoch_;
   bool ends_ = false;  // the node is shutting down, so all waits end
   std::condition_variable changed_;

@@ -1,5 +1,5 @@
 # member: a quorum node with its directory and its port, the proposal service and its clients, all over TCP.
-set(clients client/client_calls.cc by_key/all_partitions.cc by_key/key_codec.cc by_key/key_router.cc client/leader_poll.cc proposal_client.cc proposal_codec.cc
+set(clients client/client_calls.cc by_key/all_partitions.cc by_key/key_codec.cc by_key/key_router.cc client/history_keeper.cc client/leader_poll.cc proposal_client.cc proposal_codec.cc
             proposal_link.cc client/server_watch.cc by_key/topic_client.cc member/queries.cc)
 # TestQuorum has objects of its own in the archives, so that only its users link it.
 set_source_files_properties(test_quorum/test_quorum.cc test_quorum/grpc_test_quorum.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -31,6 +31,7 @@
 #include "quorum/calls/write_session.h"
 #include "service/client/call_errors.h"
 #include "service/client/client_links.h"
+#include "service/client/history_keeper.h"
 #include "service/client/leader_poll.h"
 #include "service/client/server_watch.h"
 #include "service/gate.h"
@@ -145,6 +146,7 @@ class ProposalClientImpl final : public ProposalClient {
         streams_(links.make_streams(executor_.get())),
         rpc_(options_.mode == ProposalMode::kUnary ? links.make_rpc() : nullptr),
         poll_(options_.clock, options_.group, options_.connect_timeout, links.make_poll_rpc()),
+        keeper_(options_, links.make_poll_rpc()),
         target_(std::make_shared<Target>(options_.servers.front(), std::nullopt)) {}
   ~ProposalClientImpl() override { Close(); }
 
@@ -190,11 +192,12 @@ class ProposalClientImpl final : public ProposalClient {
   [[nodiscard]] bool LeavesEarly(const Call& call, const ServerWatch::Verdict& verdict) const;
 
   const ProposalClientOptions options_;
-  service::Gate gate_;  // around every use of streams_ and rpc_, and around WatchElection
+  service::Gate gate_;  // around every use of streams_, rpc_ and keeper_, and around WatchElection
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<transport::ByteStreamClient> streams_;
   std::unique_ptr<RpcClient> rpc_;
   service::LeaderPoll poll_;  // is asked only on executor_
+  service::HistoryKeeper keeper_;
   service::LinkCounters link_counters_;
   std::atomic<uint64_t> sent_{0};
   std::atomic<uint64_t> retries_{0};
@@ -403,8 +406,8 @@ void ProposalClientImpl::Attempt(const CallPtr& call) {
       attempt.frees_space = call->options.frees_space && call->met_full_disk;
       if (rpc_ == nullptr && target_->link == nullptr) {
         target_->link =
-            ProposalLink::Open(streams_.get(), target_->watch.server(), service::MethodOf(options_.group, "Stream"),
-                               options_.connect_timeout, !options_.forwarding, &link_counters_);
+            ProposalLink::Open(streams_.get(), target_->watch.server(), keeper_.Method("Stream"),
+                               options_.connect_timeout, !options_.forwarding, &link_counters_, keeper_.history());
         stall_answered_ = 0;
         stall_since_ = target_->opened_at = options_.clock->Now();
       }
@@ -440,8 +443,8 @@ void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration l
   const CallPtr& call = attempt.call;
   const Endpoint& target = attempt.target->watch.server();
   if (call->is_read) {
-    const service::WireRead read{0, call->records.front(), service::WireMillis(left)};
-    rpc_->Call(target, service::MethodOf(options_.group, "Read"), service::EncodeRead(read), left + kUnaryGrace,
+    const service::WireRead read{0, call->records.front(), service::WireMillis(left), keeper_.history()};
+    rpc_->Call(target, keeper_.Method("Read"), service::EncodeRead(read), left + kUnaryGrace,
                [this, attempt](absl::StatusOr<std::string> reply) {
                  OnResult<ReadAnswer>(attempt, reply.ok() ? service::DecodeAnswer(*reply) : reply.status());
                });
@@ -453,9 +456,9 @@ void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration l
   proposal.proposal_id = call->id;
   proposal.host_version = call->host_version;
   proposal.frees_space = attempt.frees_space;
-  rpc_->Call(target, service::MethodOf(options_.group, "Propose"),
-             service::EncodePropose(proposal, call->records, !options_.forwarding), left + kUnaryGrace,
-             [this, attempt](absl::StatusOr<std::string> reply) {
+  rpc_->Call(target, keeper_.Method("Propose"),
+             service::EncodePropose(proposal, call->records, !options_.forwarding, keeper_.history()),
+             left + kUnaryGrace, [this, attempt](absl::StatusOr<std::string> reply) {
                OnResult<Proposed>(attempt, reply.ok() ? service::DecodeProposed(*reply) : reply.status());
              });
 }
@@ -466,12 +469,7 @@ void ProposalClientImpl::OnResult(const Try& attempt, absl::StatusOr<Result> res
   if constexpr (std::is_same_v<Result, Proposed>) {
     if (!call.id.has_value()) quorum::FailIfRefused(&result);  // a server of release 1.1 only marks it
   }
-  if (!options_.cluster_name.empty() && absl::IsUnimplemented(result.status()) &&
-      !DetailOf(result.status()).has_value()) {
-    result = MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
-                       absl::StrCat("the server doesn't belong to cluster '", options_.cluster_name,
-                                    "', lacks the group, or runs a release before 0.5: ", result.status().message()));
-  }
+  if (absl::IsUnimplemented(result.status())) result = keeper_.Explain(result.status());
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     // Even a success is ignored once the attempt was given up. Otherwise the caller would go on while the repeat is
@@ -481,7 +479,12 @@ void ProposalClientImpl::OnResult(const Try& attempt, absl::StatusOr<Result> res
     EndAttempt(&call, result.status());
     if (call.id.has_value()) session_error_ = result.status();
   }
-  result.ok() ? Finish(attempt.call, std::move(result)) : OnFailure(attempt, result.status());
+  if (!result.ok()) return OnFailure(attempt, result.status());
+  if (keeper_.is_settled() || !gate_.Enter()) return Finish(attempt.call, std::move(result));
+  keeper_.OnSuccess(attempt.target->watch.server(), [this, ended = attempt.call, result = std::move(result)]() mutable {
+    Finish(ended, std::move(result));
+  });
+  gate_.Leave();
 }
 
 void ProposalClientImpl::EndAttempt(Call* call, const absl::Status& status) {
@@ -498,9 +501,7 @@ bool ProposalClientImpl::MayRepeat(const Call& call, const absl::Status& error) 
   // Who expected an epoch wants to hear that it is over. Else it was the leader's own, which ended before the append.
   if (ReasonOf(error) == Reason::kEpochMismatch && call.options.expected_epoch.has_value()) return false;
   // The other addresses may still be this cluster's.
-  if (ReasonOf(error) == Reason::kWrongCluster && !options_.cluster_name.empty() &&
-      OutcomeOf(error) == Outcome::kNotApplied)
-    return true;
+  if (ReasonOf(error) == Reason::kWrongCluster && OutcomeOf(error) == Outcome::kNotApplied) return true;
   return quorum::MayPass(error, call.options.idempotent);
 }
 
@@ -510,6 +511,10 @@ void ProposalClientImpl::OnFailure(const Try& attempt, const absl::Status& error
                            call->options.frees_space && !attempt.frees_space;
   if (lacked_mark) return executor_->Post([this, call] { Attempt(call); });
   if (!MayRepeat(*call, error)) return Fail(call, error);
+  if (gate_.Enter()) {
+    keeper_.OnFailure(attempt.target->watch.server(), error);
+    gate_.Leave();
+  }
   if (ReasonOf(error) == Reason::kOverloaded) {
     const bool opens_session = call->id.has_value() && call->id->opens_session();
     executor_->PostAt(call->backoff.Next(options_.clock->Now(), call->deadline, call->options.timeout, opens_session),
@@ -760,6 +765,7 @@ void ProposalClientImpl::Close() {
   gate_.CloseAndWait();
   streams_.reset();
   rpc_.reset();
+  keeper_.Close();
   executor_.reset();
   poll_.Close();
 }

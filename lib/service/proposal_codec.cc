@@ -26,11 +26,11 @@ absl::Status TooMany(absl::string_view what) {
 
 // The fields that StreamProposal and ProposeRequest share, at their numbers.
 struct ProposalFields {
-  uint32_t id, records, timeout, epoch, no_forwarding, proposer;
+  uint32_t id, records, timeout, epoch, no_forwarding, proposer, history;
 };
 constexpr uint32_t kAbsent = UINT32_MAX;
-constexpr ProposalFields kStreamFields{V(1), B(2), V(3), V(4), kAbsent, B(6)};
-constexpr ProposalFields kUnaryFields{kAbsent, B(1), V(2), V(3), V(4), kAbsent};
+constexpr ProposalFields kStreamFields{V(1), B(2), V(3), V(4), kAbsent, B(6), kAbsent};
+constexpr ProposalFields kUnaryFields{kAbsent, B(1), V(2), V(3), V(4), kAbsent, V(9)};
 
 constexpr uint32_t kProposalIdField = 5;   // in both
 constexpr uint32_t kFreesSpaceField = 7;   // likewise
@@ -94,6 +94,8 @@ bool ParseProposal(absl::string_view bytes, const ProposalFields& fields, Stream
       proposal.host_version = static_cast<int32_t>(in.TakeVarint(INT32_MAX));
     } else if (key == fields.proposer) {
       proposal.proposer = in.TakeBytes();
+    } else if (key == fields.history) {
+      out->history = in.TakeVarint();
     } else if (key == fields.no_forwarding) {
       out->no_forwarding = in.TakeVarint(1) == 1;
     } else {
@@ -105,7 +107,8 @@ bool ParseProposal(absl::string_view bytes, const ProposalFields& fields, Stream
   return in.ok();
 }
 
-bool ParseRead(absl::string_view bytes, uint32_t id, uint32_t query, uint32_t timeout, WireRead* out) {
+bool ParseRead(absl::string_view bytes, uint32_t id, uint32_t query, uint32_t timeout, uint32_t history,
+               WireRead* out) {
   WireReader in(bytes);
   while (const uint32_t key = in.NextKey()) {
     if (key == id) {
@@ -114,6 +117,8 @@ bool ParseRead(absl::string_view bytes, uint32_t id, uint32_t query, uint32_t ti
       out->query = in.TakeBytes();
     } else if (key == timeout) {
       out->timeout_ms = static_cast<uint32_t>(in.TakeVarint(UINT32_MAX));
+    } else if (key == history) {
+      out->history = in.TakeVarint();
     } else {
       in.Fail();
     }
@@ -208,6 +213,7 @@ void StreamRequest::Clear() {
   records.clear();
   reads.clear();
   no_forwarding = false;
+  history = 0;
 }
 
 void StreamResponse::Clear() {
@@ -228,11 +234,14 @@ absl::Status DecodeStreamRequest(absl::string_view bytes, StreamRequest* out) {
         break;
       case B(2): {
         WireRead& read = out->reads.emplace_back();
-        if (!ParseRead(in.TakeBytes(), V(1), B(2), V(3), &read)) in.Fail();
+        if (!ParseRead(in.TakeBytes(), V(1), B(2), V(3), kAbsent, &read)) in.Fail();
         break;
       }
       case V(3):
         out->no_forwarding = in.TakeVarint(1) == 1;
+        break;
+      case V(4):
+        out->history = in.TakeVarint();
         break;
       default:
         in.Fail();
@@ -251,7 +260,7 @@ absl::Status DecodePropose(absl::string_view bytes, StreamRequest* out) {
 
 absl::Status DecodeRead(absl::string_view bytes, WireRead* out) {
   *out = WireRead();
-  return ParseRead(bytes, kAbsent, B(1), V(2), out) ? absl::OkStatus() : Malformed("QueryRequest");
+  return ParseRead(bytes, kAbsent, B(1), V(2), V(3), out) ? absl::OkStatus() : Malformed("QueryRequest");
 }
 
 void AppendStreamProposal(const WireProposal& proposal, absl::Span<const absl::string_view> records, std::string* out) {
@@ -281,8 +290,10 @@ void AppendStreamRead(const WireRead& read, std::string* out) {
 
 void AppendNoForwarding(std::string* out) { AppendVarintField(3, 1, out); }
 
-std::string EncodePropose(const WireProposal& proposal, absl::Span<const absl::string_view> records,
-                          bool no_forwarding) {
+void AppendStreamHistory(uint64_t history, std::string* out) { AppendVarintField(4, history, out); }
+
+std::string EncodePropose(const WireProposal& proposal, absl::Span<const absl::string_view> records, bool no_forwarding,
+                          uint64_t history) {
   std::string out;
   out.reserve(RepeatedSize(records) + VarintFieldSize(proposal.timeout_ms) + EpochFieldSize(proposal.expected_epoch) +
               2);
@@ -293,6 +304,7 @@ std::string EncodePropose(const WireProposal& proposal, absl::Span<const absl::s
   out.append(ProposalIdField(proposal.proposal_id));
   AppendVarintField(kFreesSpaceField, proposal.frees_space ? 1 : 0, &out);
   AppendVarintField(kHostVersionField, HostVersionOf(proposal), &out);
+  AppendVarintField(9, history, &out);
   return out;
 }
 
@@ -300,6 +312,7 @@ std::string EncodeRead(const WireRead& read) {
   std::string out;
   if (!read.query.empty()) AppendBytesField(1, read.query, &out);
   AppendVarintField(2, read.timeout_ms, &out);
+  AppendVarintField(3, read.history, &out);
   return out;
 }
 
@@ -389,6 +402,22 @@ absl::StatusOr<LeaderHint> DecodeLeader(absl::string_view bytes) {
   return out;
 }
 
+absl::StatusOr<WireHistory> DecodeHistory(absl::string_view bytes) {
+  WireHistory out;
+  WireReader in(bytes);
+  while (const uint32_t key = in.NextKey()) {
+    if (key == B(1)) {
+      out.identity = DecodeIdentity(in.TakeBytes());
+    } else if (key == V(2)) {
+      out.is_checked = in.TakeVarint(1) == 1;
+    } else {
+      in.Fail();
+    }
+  }
+  if (!in.ok()) return MalformedAnswer("HistoryResponse");
+  return out;
+}
+
 void AppendStreamProposed(uint64_t id, Offset base_offset, Epoch epoch, absl::Span<const std::string> results,
                           std::string* out) {
   const auto offset = static_cast<uint64_t>(base_offset.value());
@@ -436,6 +465,13 @@ std::string EncodeAnswer(Offset offset, absl::string_view answer) {
   out.reserve(16 + answer.size());
   AppendVarintField(1, static_cast<uint64_t>(offset.value()), &out);
   if (!answer.empty()) AppendBytesField(2, answer, &out);
+  return out;
+}
+
+std::string EncodeHistory(const WireHistory& history) {
+  std::string out;
+  AppendBytesField(1, EncodeIdentity(history.identity), &out);
+  AppendVarintField(2, history.is_checked ? 1 : 0, &out);
   return out;
 }
 

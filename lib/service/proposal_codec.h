@@ -23,6 +23,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "base/cluster_identity.h"
 #include "quorate/proposal_client.h"
 #include "quorate/status.h"
 #include "quorate/types.h"
@@ -47,6 +48,7 @@ struct WireRead {
   uint64_t id = 0;
   absl::string_view query;
   uint32_t timeout_ms = 0;
+  uint64_t history = 0;  // only in a unary call; as in StreamRequest
 };
 
 struct StreamRequest {
@@ -54,6 +56,7 @@ struct StreamRequest {
   std::vector<absl::string_view> records;
   std::vector<WireRead> reads;
   bool no_forwarding = false;
+  uint64_t history = 0;  // ClusterIdentity::history of the quorum that is meant; 0: any
 
   [[nodiscard]] absl::Span<const absl::string_view> RecordsOf(const WireProposal& proposal) const {
     return absl::MakeConstSpan(records).subspan(proposal.first_record, proposal.record_count);
@@ -75,6 +78,11 @@ struct WireAnswer {
   Offset offset;
   absl::string_view answer;
   absl::Status status;
+};
+
+struct WireHistory {
+  ClusterIdentity identity;
+  bool is_checked = false;  // all members know the requests' field `history`
 };
 
 struct StreamResponse {
@@ -99,8 +107,9 @@ void AppendStreamProposal(const WireProposal& proposal, absl::Span<const absl::s
 void AppendStreamRead(const WireRead& read, std::string* out);
 // For a whole message, anywhere in it.
 void AppendNoForwarding(std::string* out);
-std::string EncodePropose(const WireProposal& proposal, absl::Span<const absl::string_view> records,
-                          bool no_forwarding);
+void AppendStreamHistory(uint64_t history, std::string* out);
+std::string EncodePropose(const WireProposal& proposal, absl::Span<const absl::string_view> records, bool no_forwarding,
+                          uint64_t history = 0);
 std::string EncodeRead(const WireRead& read);
 
 // ---- Answers ---------------------------------------------------------------------------------------
@@ -109,6 +118,7 @@ absl::Status DecodeStreamResponse(absl::string_view bytes, StreamResponse* out);
 absl::StatusOr<Proposed> DecodeProposed(absl::string_view bytes);
 absl::StatusOr<ReadAnswer> DecodeAnswer(absl::string_view bytes);
 absl::StatusOr<LeaderHint> DecodeLeader(absl::string_view bytes);
+absl::StatusOr<WireHistory> DecodeHistory(absl::string_view bytes);
 
 void AppendStreamProposed(uint64_t id, Offset base_offset, Epoch epoch, absl::Span<const std::string> results,
                           std::string* out);
@@ -119,6 +129,7 @@ void AppendStreamReadFailed(uint64_t id, absl::string_view encoded, std::string*
 std::string EncodeProposed(const Proposed& proposed);
 std::string EncodeAnswer(Offset offset, absl::string_view answer);
 std::string EncodeLeader(const LeaderHint& leader);
+std::string EncodeHistory(const WireHistory& history);
 
 // ---- Wire format ----------------------------------------------------------------------------------------------------
 //

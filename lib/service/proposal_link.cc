@@ -12,7 +12,7 @@
 namespace quorate::service {
 namespace {
 
-constexpr size_t kFramingBytes = 80;
+constexpr size_t kFramingBytes = 96;
 
 size_t BytesOf(absl::Span<const absl::string_view> texts) {
   size_t bytes = 0;
@@ -43,8 +43,8 @@ absl::Status CheckGroup(absl::string_view group) {
 
 std::shared_ptr<ProposalLink> ProposalLink::Open(transport::ByteStreamClient* client, const Endpoint& to,
                                                  const std::string& method, absl::Duration connect_timeout,
-                                                 bool no_forwarding, LinkCounters* counters) {
-  auto link = std::make_shared<ProposalLink>(no_forwarding, counters);
+                                                 bool no_forwarding, LinkCounters* counters, uint64_t history) {
+  auto link = std::make_shared<ProposalLink>(no_forwarding, counters, history);
   counters->connects.fetch_add(1, std::memory_order_relaxed);
   client->Open(to, method, connect_timeout, [&link](transport::ByteStream* stream) {
     link->stream_ = stream;
@@ -87,7 +87,9 @@ bool ProposalLink::Read(absl::string_view query, uint32_t timeout_ms, AnswerDone
 // A message that begins with a read gets the flag too, because proposals may join it.
 std::string* ProposalLink::OpenMessage(size_t bytes) {
   std::string* const out = queue_.Open(kFramingBytes + bytes);
-  if (no_forwarding_ && out->empty()) AppendNoForwarding(out);
+  if (!out->empty()) return out;
+  if (no_forwarding_) AppendNoForwarding(out);
+  AppendStreamHistory(history_, out);
   return out;
 }
 

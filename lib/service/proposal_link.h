@@ -56,12 +56,13 @@ struct LinkCounters {
 
 class ProposalLink final : public transport::ByteStreamHandler, public std::enable_shared_from_this<ProposalLink> {
  public:
-  // Begins to connect to `method`. `no_forwarding`: for everything that is asked. `counters` outlives the link.
+  // Begins to connect to `method`. `no_forwarding` and `history` (StreamRequest): for everything that is asked.
+  // `counters` outlives the link.
   static std::shared_ptr<ProposalLink> Open(transport::ByteStreamClient* client, const Endpoint& to,
                                             const std::string& method, absl::Duration connect_timeout,
-                                            bool no_forwarding, LinkCounters* counters);
-  explicit ProposalLink(bool no_forwarding, LinkCounters* counters)
-      : no_forwarding_(no_forwarding), counters_(counters) {}
+                                            bool no_forwarding, LinkCounters* counters, uint64_t history = 0);
+  explicit ProposalLink(bool no_forwarding, LinkCounters* counters, uint64_t history = 0)
+      : no_forwarding_(no_forwarding), history_(history), counters_(counters) {}
 
   // True: `done` was taken. False: the link is down or closing, and nothing happened.
   bool Propose(absl::Span<const absl::string_view> records, uint32_t timeout_ms, std::optional<Epoch> expected_epoch,
@@ -107,6 +108,7 @@ class ProposalLink final : public transport::ByteStreamHandler, public std::enab
   static void Deliver(std::vector<Answered>* answered);
 
   const bool no_forwarding_;
+  const uint64_t history_;
   LinkCounters* const counters_;
   std::atomic<uint64_t> answered_{0};
 

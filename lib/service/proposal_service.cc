@@ -45,6 +45,7 @@ void HandlePropose(ServiceCore& core, const RpcRequest& request, RpcReply reply)
   submission.may_forward = !decoded.no_forwarding;
   submission.frees_space = proposal.frees_space;
   submission.host_version = proposal.host_version;
+  submission.history = decoded.history;
   submission.caller = request.principal;
   const bool keeps_marks = service::DecodesRefusals(proposal.proposal_id);
   core.Submit(std::move(submission), [keeps_marks, reply = std::move(reply)](absl::StatusOr<Proposed> result) mutable {
@@ -59,7 +60,7 @@ void HandleRead(ServiceCore& core, const RpcRequest& request, RpcReply reply) {
     core.tally.refused.fetch_add(1, std::memory_order_relaxed);
     return std::move(reply)(bad);
   }
-  core.Read(std::string(read.query), Shorter(request.timeout, read.timeout_ms), request.principal,
+  core.Read(std::string(read.query), Shorter(request.timeout, read.timeout_ms), request.principal, read.history,
             [reply = std::move(reply)](absl::StatusOr<ReadAnswer> result) mutable {
               result.ok() ? std::move(reply)(service::EncodeAnswer(result->offset, result->answer))
                           : std::move(reply)(result.status());
@@ -72,6 +73,14 @@ void HandleLeader(ServiceCore& core, const RpcRequest& request, RpcReply reply) 
   }
   const absl::StatusOr<LeaderHint> leader = core.Leader(request.principal);
   leader.ok() ? std::move(reply)(service::EncodeLeader(*leader)) : std::move(reply)(leader.status());
+}
+
+void HandleHistory(ServiceCore& core, const RpcRequest& request, RpcReply reply) {
+  if (!request.payload.empty()) {
+    return std::move(reply)(MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "not a valid HistoryRequest"));
+  }
+  const absl::StatusOr<service::WireHistory> history = core.History(request.principal);
+  history.ok() ? std::move(reply)(service::EncodeHistory(*history)) : std::move(reply)(history.status());
 }
 
 class ProposalServiceImpl final : public ProposalService {
@@ -98,6 +107,9 @@ class ProposalServiceImpl final : public ProposalService {
     });
     listener->Handle(service::MethodOf(group, "Leader"), [core = core_](RpcRequest request, RpcReply reply) {
       HandleLeader(*core, request, std::move(reply));
+    });
+    listener->Handle(service::MethodOf(group, "History"), [core = core_](RpcRequest request, RpcReply reply) {
+      HandleHistory(*core, request, std::move(reply));
     });
     transport::HandleStream(
         listener, service::MethodOf(group, "Stream"),

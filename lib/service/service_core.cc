@@ -13,6 +13,7 @@
 #include "quorate/status.h"
 #include "quorum/calls/known_leader.h"
 #include "quorum/calls/refusals.h"
+#include "security/history_digest.h"
 #include "security/principal.h"
 #include "service/client/call_errors.h"
 #include "service/member/queries.h"
@@ -31,16 +32,24 @@ constexpr absl::Duration kFarewell = absl::Milliseconds(200);
 
 // From this level on, every member runs release 0.5 or later.
 constexpr int16_t kClusterNameLevel = 3;
+// Likewise release 2.0. An earlier one would end the stream at a request that names a history.
+constexpr int16_t kHistoryNameLevel = 7;
+// A quorum may stay below that level for long.
+constexpr absl::Duration kLevelPause = absl::Seconds(1);
 
 // A caller hasn't asked for the addressee and the epoch that this node names, so it only hears that it may try again.
 absl::Status AsErrorOfForwarder(const absl::Status& error, bool has_named_epoch) {
-  if (absl::IsUnimplemented(error) && !DetailOf(error).has_value()) {
+  if ((absl::IsUnimplemented(error) && !DetailOf(error).has_value()) || ReasonOf(error) == Reason::kWrongCluster) {
     return MakeError(
         Reason::kUnreachable, Outcome::kNotApplied,
         absl::StrCat("the leader's address leads to no proposal service of this cluster: ", error.message()));
   }
   if (!has_named_epoch || ReasonOf(error) != Reason::kEpochMismatch) return error;
   return MakeError(Reason::kLeadershipLost, OutcomeOf(error), error.message());
+}
+
+ClusterIdentity IdentityIn(const QuorumDescription& quorum) {
+  return security::IdentityOf(quorum.cluster_id, quorum.history, quorum.parent_history, quorum.is_restored);
 }
 
 absl::Status ShuttingDown(Outcome outcome) {
@@ -162,11 +171,42 @@ absl::Status ServiceCore::Authorize(ProposalAccess::Operation operation, absl::s
                         absl::StrCat(absl::CHexEscape(principal.substr(0, kPrincipalShownMax)), " may not ", verb));
 }
 
-absl::StatusOr<LeaderHint> ServiceCore::Leader(absl::string_view caller) {
+absl::Status ServiceCore::AuthorizeAnyCall(absl::string_view caller) {
   if (caller.empty()) caller = security::kAnonymous;
-  absl::Status allowed = Authorize(ProposalAccess::Operation::kPropose, caller);
-  if (!allowed.ok()) allowed = Authorize(ProposalAccess::Operation::kRead, caller);
-  if (!allowed.ok()) return allowed;
+  if (Authorize(ProposalAccess::Operation::kPropose, caller).ok()) return absl::OkStatus();
+  return Authorize(ProposalAccess::Operation::kRead, caller);
+}
+
+absl::StatusOr<WireHistory> ServiceCore::History(absl::string_view caller) {
+  if (absl::Status allowed = AuthorizeAnyCall(caller); !allowed.ok()) return allowed;
+  return LookUpHistory();
+}
+
+absl::StatusOr<WireHistory> ServiceCore::LookUpHistory() {
+  if (!gate_.Enter()) return ShuttingDown(Outcome::kNotApplied);
+  const QuorumDescription quorum = options_.node->Describe();
+  gate_.Leave();
+  const ClusterIdentity identity = IdentityIn(quorum);
+  history_ = identity.history;
+  return WireHistory{identity, identity.history != 0 && quorum.level >= kHistoryNameLevel};
+}
+
+absl::Status ServiceCore::CheckHistory(uint64_t meant) {
+  if (meant == 0 || meant == history_) return absl::OkStatus();
+  const absl::StatusOr<WireHistory> own = LookUpHistory();
+  if (!own.ok() || own->identity.history == meant) return own.status();
+  if (own->identity.history == 0) {
+    return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
+                     absl::StrCat("node ", self_.value(), " has started empty, and hasn't joined a quorum yet"));
+  }
+  return MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
+                   absl::StrCat("node ", self_.value(),
+                                " has another history than the quorum that the client met first. A client follows only "
+                                "a restore or a recovery; to use this quorum, create a new client"));
+}
+
+absl::StatusOr<LeaderHint> ServiceCore::Leader(absl::string_view caller) {
+  if (absl::Status allowed = AuthorizeAnyCall(caller); !allowed.ok()) return allowed;
   LeaderHint leader;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -192,6 +232,7 @@ void ServiceCore::Submit(Submission submission, ProposedDone done) {
   absl::Status allowed = is_forwarded ? Authorize(ProposalAccess::Operation::kForward, caller) : absl::OkStatus();
   if (allowed.ok())
     allowed = Authorize(ProposalAccess::Operation::kPropose, is_forwarded ? submission.proposer : caller);
+  if (allowed.ok()) allowed = CheckHistory(submission.history);
   // Without a callback nothing has checked the caller's claim, so the leader judges the caller itself.
   const absl::string_view proposer = is_forwarded && options_.authorize != nullptr ? submission.proposer : caller;
   const absl::StatusOr<uint64_t> id = allowed.ok() ? Admit(&call, may_forward ? &other : nullptr) : allowed;
@@ -283,8 +324,10 @@ void ServiceCore::LearnClusterName() {
   gate_.Leave();
   const std::lock_guard<std::mutex> lock(mutex_);
   const bool is_known = quorum.level >= kClusterNameLevel;
-  ask_level_at_ = is_known ? Instant::Infinite() : options_.clock->Now() + kDialPause;
   if (is_known) upstream_group_ = GroupInCluster(options_.group, quorum.cluster_id);
+  if (quorum.level >= kHistoryNameLevel) upstream_history_ = IdentityIn(quorum).history;
+  const absl::Duration pause = is_known ? kLevelPause : kDialPause;
+  ask_level_at_ = upstream_history_ != 0 ? Instant::Infinite() : options_.clock->Now() + pause;
 }
 
 std::shared_ptr<ProposalLink> ServiceCore::LinkTo(NodeId id, const Endpoint& leader) {
@@ -305,7 +348,7 @@ std::shared_ptr<ProposalLink> ServiceCore::LinkTo(NodeId id, const Endpoint& lea
     std::erase_if(upstreams_, [](const Upstream& upstream) { return upstream.link->down(); });
     // Opened under the lock, so that there is one: nothing is called back from here.
     link = ProposalLink::Open(streams_.get(), leader, MethodOf(upstream_group_, "Stream"), kForwarderConnectTimeout,
-                              /*no_forwarding=*/true, &link_counters_);
+                              /*no_forwarding=*/true, &link_counters_, upstream_history_);
     upstreams_.push_back({link, id, leader, now});
     next_dial_ = now + kDialPause;
   }
@@ -386,11 +429,11 @@ void ServiceCore::Expire() {
 
 // ---- Reads -----------------------------------------------------------------------------------------
 
-void ServiceCore::Read(std::string query, absl::Duration timeout, absl::string_view caller, AnswerDone done,
-                       ServiceSession* stream) {
+void ServiceCore::Read(std::string query, absl::Duration timeout, absl::string_view caller, uint64_t history,
+                       AnswerDone done, ServiceSession* stream) {
   Call call{1, query.size(), std::nullopt, nullptr, std::move(done), stream};
-  const absl::Status allowed =
-      Authorize(ProposalAccess::Operation::kRead, caller.empty() ? security::kAnonymous : caller);
+  absl::Status allowed = Authorize(ProposalAccess::Operation::kRead, caller.empty() ? security::kAnonymous : caller);
+  if (allowed.ok()) allowed = CheckHistory(history);
   absl::StatusOr<uint64_t> id =
       !allowed.ok() ? allowed
       : query.empty() || options_.query || options_.deferrable_query

@@ -48,6 +48,7 @@ struct Submission {
   absl::string_view proposer = {};
   bool frees_space = false;
   int32_t host_version = 0;
+  uint64_t history = 0;  // StreamRequest::history
 };
 
 class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
@@ -59,10 +60,12 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   // Both answer exactly once, perhaps before they return. A query that hasn't begun is dropped once its `stream` has
   // ended; `done` keeps that object alive.
   void Submit(Submission submission, ProposedDone done);
-  void Read(std::string query, absl::Duration timeout, absl::string_view caller, AnswerDone done,
+  void Read(std::string query, absl::Duration timeout, absl::string_view caller, uint64_t history, AnswerDone done,
             ServiceSession* stream = nullptr);
   // Who leads, with the endpoint of its service. The caller must be allowed to propose or to read.
   absl::StatusOr<LeaderHint> Leader(absl::string_view caller);
+  // Which quorum this is, for the same callers.
+  absl::StatusOr<WireHistory> History(absl::string_view caller);
   [[nodiscard]] const std::string& group() const { return options_.group; }
   void Stop(absl::Duration grace);
 
@@ -111,6 +114,10 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   bool IsAwaited(uint64_t id);
 
   absl::Status Authorize(ProposalAccess::Operation operation, absl::string_view principal);
+  absl::Status AuthorizeAnyCall(absl::string_view caller);
+  absl::StatusOr<WireHistory> LookUpHistory();
+  // Refuses a call that is meant for another history.
+  absl::Status CheckHistory(uint64_t meant);
 
   void ProposeHere(uint64_t id, Submission submission);
   void OpenSessionAtLeader(uint64_t id, Submission submission, std::string proposer, const Leadership& leadership);
@@ -124,7 +131,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   std::shared_ptr<ProposalLink> LinkTo(NodeId id, const Endpoint& leader);
   // Makes the next proposal open another stream, and so look the leader's name up again.
   void Doubt(const ProposalLink* link);
-  // Lets new streams name the cluster, once the level shows that every leader knows that name.
+  // Lets new streams name the cluster and the history, once the level shows that every leader knows those.
   void LearnClusterName();
   // Ends the proposals that wait at a leader which has been replaced (M-80).
   void LeaveReplacedLeaders();
@@ -142,7 +149,8 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   uint64_t watch_ = 0;
   std::unique_ptr<Executor> executor_;
   LinkCounters link_counters_;
-  LeaderPoll poll_;  // is asked only on executor_
+  std::atomic<uint64_t> history_ = 0;  // as last looked up
+  LeaderPoll poll_;                    // is asked only on executor_
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;
@@ -156,6 +164,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   std::vector<Upstream> upstreams_;                                      // guarded by mutex_; the last is in use
   Instant next_dial_;                                                    // guarded by mutex_
   std::string upstream_group_ = options_.group;                          // guarded by mutex_
+  uint64_t upstream_history_ = 0;                                        // guarded by mutex_
   Instant ask_level_at_;                                                 // guarded by mutex_
   std::set<std::pair<Instant, uint64_t>> watched_;                       // guarded by mutex_; deadline, id
   bool expiry_armed_ = false;                                            // guarded by mutex_

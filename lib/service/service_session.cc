@@ -64,7 +64,7 @@ void ServiceSession::SubmitAll() {
   for (size_t next = 0; next < request_.proposals.size();) next = SubmitFrom(next);
   for (const WireRead& read : request_.reads) {
     core_->Read(
-        std::string(read.query), TimeoutOf(read.timeout_ms), principal_,
+        std::string(read.query), TimeoutOf(read.timeout_ms), principal_, request_.history,
         [self = shared_from_this(), id = read.id, bytes = read.query.size()](absl::StatusOr<ReadAnswer> result) {
           self->AnswerRead(id, bytes, std::move(result));
         },
@@ -103,6 +103,7 @@ size_t ServiceSession::SubmitFrom(size_t first) {
   submission.proposer = head.proposer;
   submission.frees_space = head.frees_space;
   submission.host_version = head.host_version;
+  submission.history = request_.history;
   core_->Submit(std::move(submission),
                 [self = shared_from_this(), group = std::move(group)](absl::StatusOr<Proposed> result) {
                   self->Answer(group, std::move(result));

@@ -188,6 +188,7 @@ class CallerRpc final : public CallerConnection {
 
   void Serve(const std::string& method, const std::string& payload) {
     if (absl::EndsWith(method, "Leader")) return Respond(Leader());
+    if (absl::EndsWith(method, "History")) return Respond(service::EncodeHistory({}));
     if (service::StreamRequest request;
         absl::EndsWith(method, "Propose") && service::DecodePropose(payload, &request).ok())
       return Propose(request, request.proposals.front(), Responder());

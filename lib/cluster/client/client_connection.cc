@@ -133,6 +133,10 @@ class ConnectionImpl final : public ClientConnection,
   std::map<int16_t, Range> ranges_ QUORATE_GUARDED_BY(mutex_);  // the peer's supported versions, by API
   Calls waiting_ QUORATE_GUARDED_BY(mutex_);                    // calls that wait for a connection or a login
   Calls in_flight_ QUORATE_GUARDED_BY(mutex_);                  // sent calls, in the order of their responses
+  ClusterIdentity identity_ QUORATE_GUARDED_BY(mutex_);         // as of the setup
+  // Whether a call with a pin needs a new setup: the server had no history yet, or the address may lead elsewhere now.
+  bool is_identity_in_doubt_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool is_reconnecting_ QUORATE_GUARDED_BY(mutex_) = false;  // stream_ is closing for that reason
   int32_t last_correlation_id_ QUORATE_GUARDED_BY(mutex_) = 0;
   Backoff backoff_ QUORATE_GUARDED_BY(mutex_);
   // Non-null during a login. New calls wait until the login ends.
@@ -168,9 +172,13 @@ void ConnectionImpl::Call(ClientCall call) {
     const MutexLock lock(mutex_);
     WatchLocked(pending.deadline);
     if (!stopped_ && !login_due_.is_infinite() && net::MonotonicNow() >= login_due_) BeginLoginLocked();
+    if (pending.call.pin != nullptr && is_identity_in_doubt_ && state_ == State::kReady && in_flight_.empty() &&
+        !std::exchange(is_reconnecting_, true)) {
+      stream_->Close(absl::UnavailableError("the server must say again who it is"));
+    }
     if (stopped_) {
       problem = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping");
-    } else if (state_ == State::kReady && login_ == nullptr) {
+    } else if (state_ == State::kReady && login_ == nullptr && !is_reconnecting_) {
       problem = SendLocked(std::move(pending), &pending);
     } else if (waiting_.size() >= kWaitingCallsMax) {
       problem = MakeError(Reason::kOverloaded, Outcome::kNotApplied, "too many calls are waiting for a connection");
@@ -184,6 +192,12 @@ void ConnectionImpl::Call(ClientCall call) {
 }
 
 absl::Status ConnectionImpl::SendLocked(Pending pending, Pending* back) {
+  if (absl::Status refusal = pending.call.pin == nullptr ? absl::OkStatus() : pending.call.pin->Admit(identity_);
+      !refusal.ok()) {
+    is_identity_in_doubt_ = true;
+    *back = std::move(pending);
+    return refusal;
+  }
   const wire::Api& api = *pending.call.api;
   const auto range = ranges_.find(static_cast<int16_t>(api.key));
   const int16_t version =
@@ -352,6 +366,8 @@ absl::Status ConnectionImpl::OnApiVersionsLocked(absl::string_view frame) {
     return absl::DataLossError("the server at this address isn't a Kafka broker");
   }
   stream_->SetFrameBytesMax(options_.response_bytes_max);
+  identity_ = DecodeIdentity(reply->identity);
+  is_identity_in_doubt_ = !identity_.cluster.is_zero() && identity_.history == 0;
   for (const auto& range : reply->api_keys) ranges_[range.api_key] = {range.min_version, range.max_version};
   if (options_.credentials.login == nullptr) return absl::OkStatus();
   if (!ranges_.contains(static_cast<int16_t>(wire::ApiKey::kSaslAuthenticate))) {
@@ -424,6 +440,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
     login_due_ = Instant::Infinite();
     login_failure = std::exchange(login_failure_, absl::OkStatus());
     ranges_.clear();
+    is_reconnecting_ = false;
     in_flight.swap(in_flight_);
     was_ready = state_ == State::kReady;
     if (was_ready) {

@@ -28,6 +28,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/buffer_slice.h"
+#include "base/cluster_identity.h"
 #include "net/frame_reader.h"
 #include "net/io_threads.h"
 #include "quorate/security.h"
@@ -79,6 +80,8 @@ struct ClientCall {
     absl::string_view body;
   };
   absl::AnyInvocable<void(absl::StatusOr<Response>) &&> done;
+  // If set, the request is sent only to a server that it admits. It outlives the connection.
+  ClusterPin* pin = nullptr;
 };
 
 // Whether a call failed in the handshake: the peer accepted the connection, but didn't respond like a Kafka server.

@@ -296,6 +296,11 @@ absl::Status ClusterClient::TryServers(const Route& route, Effect effect, const 
       if (server.ok()) server = Resolve(route, WithPatience(*server, patience));
       if (server.ok()) server->patience = effect == Effect::kNone ? patience : std::max(patience, kChangePatience);
       const absl::Status status = server.ok() ? attempt(*server) : WithOutcome(server.status(), Outcome::kNotApplied);
+      if (IsOtherCluster(status)) {
+        errors[i] = Explain(endpoints[i], status);
+        ++unsuitable;
+        continue;
+      }
       const bool timed_out = ReasonOf(status) == Reason::kDeadlineExceeded;
       if (bootstraps) first_server_ = timed_out || WasNotReached(status) ? (i + 1) % endpoints.size() : i;
       if (status.ok()) return status;

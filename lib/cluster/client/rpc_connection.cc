@@ -77,6 +77,9 @@ class RpcConnection final : public ClientConnection, public std::enable_shared_f
   static absl::StatusOr<int16_t> ChooseVersion(const ClientCall& call, absl::string_view offer) {
     const auto offered = wire::Decode<wire::ApiVersionsResponse>(offer, kFirstVersion);
     if (!offered.ok()) return MalformedResponse(offered.status().message());
+    if (call.pin != nullptr) {
+      if (absl::Status refusal = call.pin->Admit(DecodeIdentity(offered->identity)); !refusal.ok()) return refusal;
+    }
     for (const auto& range : offered->api_keys) {
       if (range.api_key != static_cast<int16_t>(call.api->key)) continue;
       const int16_t version = std::min({call.api->max_version, call.newest, range.max_version});

@@ -170,6 +170,7 @@ std::shared_ptr<ServerConnections::Flight> ServerConnections::Start(const Server
   flight->connection = *connection;
   flight->next_ping = NextPing(server);
   call.timeout = TimeLeft(server);
+  call.pin = &pin_;
   call.done = [this, endpoint = server.endpoint, flight,
                done = std::move(call.done)](absl::StatusOr<ClientCall::Response> response) mutable {
     {

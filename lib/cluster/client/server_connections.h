@@ -9,6 +9,8 @@
 //
 // A server handles each connection's requests one at a time, so each concurrent call gets its own connection.
 //
+// Requests in Kafka's protocol go only to servers of the first cluster and history (base/cluster_identity.h).
+//
 // Thread-safe. Calls block, at most until Server::deadline.
 #ifndef QUORATE_CLUSTER_CLIENT_SERVER_CONNECTIONS_H_
 #define QUORATE_CLUSTER_CLIENT_SERVER_CONNECTIONS_H_
@@ -136,6 +138,7 @@ class ServerConnections {
   const absl::Duration connect_timeout_;
   const Credentials credentials_;
   const GrpcFallback fallback_;  // may be null
+  ClusterPin pin_;
 
   Mutex mutex_;
   std::map<std::string, Probed> probed_ QUORATE_GUARDED_BY(mutex_);  // by address

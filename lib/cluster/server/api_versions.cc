@@ -88,6 +88,8 @@ wire::ApiVersionsResponse DescribeApis(const ApiTable& table, Listeners listener
   std::sort(response.api_keys.begin(), response.api_keys.end(),
             [](const auto& a, const auto& b) { return a.api_key < b.api_key; });
   if (version >= 3) AddFeatures(facts, version, &response);
+  if (facts.identity != nullptr && request.client_software_name == wire::kQuorateSoftwareName)
+    response.identity = EncodeIdentity(facts.identity());
   return response;
 }
 

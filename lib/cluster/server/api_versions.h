@@ -11,6 +11,7 @@
 #include <functional>
 #include <vector>
 
+#include "base/cluster_identity.h"
 #include "cluster/server/api_table.h"
 #include "quorate/metadata.h"
 #include "quorate/types.h"
@@ -25,6 +26,7 @@ struct NodeFacts {
   // Returns the newest metadata, which holds the finalized features. The function must be thread-safe. If the function
   // is null, no finalized features are reported.
   std::function<MetadataImagePtr()> image;
+  std::function<ClusterIdentity()> identity = {};  // for quorate's own client; thread-safe, and may be null
 };
 
 wire::ApiVersionsResponse DescribeApis(const ApiTable& table, Listeners listener, const NodeFacts& facts,

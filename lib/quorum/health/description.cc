@@ -73,6 +73,8 @@ QuorumDescription DescribeQuorum(const EngineContext& context, const CommitFeed&
   if (const std::vector<Voter>* committed = context.core->committed_voters()) out.committed_voters = *committed;
   raft::HistoryStatus history = context.core->history();
   out.history = history.id;
+  out.parent_history = history.parent;
+  out.is_restored = history.is_restored;
   out.history_conflict = std::move(history.conflict);
   out.not_ready = std::move(history.not_ready);
   DescribeReplicas(context, &out);

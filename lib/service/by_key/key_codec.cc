@@ -95,6 +95,7 @@ std::string EncodeKeyRoutes(const KeyRoutes& routes) {
     AppendLittleEndian(static_cast<uint8_t>(replicas.size()), &out);
     for (const NodeId id : replicas) AppendLittleEndian(id.value(), &out);
   }
+  if (!routes.identity.cluster.is_zero()) PutKeyText(EncodeIdentity(routes.identity), &out);
   return out;
 }
 
@@ -116,6 +117,7 @@ absl::StatusOr<KeyRoutes> DecodeKeyRoutes(absl::string_view bytes) {
     for (int left = in.Take<uint8_t>(); left > 0; --left) replicas.emplace_back(in.Take<int32_t>());
   }
   if (!in.ok() || routes.hosts.empty()) return MalformedRoutes();
+  routes.identity = DecodeIdentity(TakeKeyText(&in));
   return routes;
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/cluster_identity.h"
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
 
@@ -44,6 +45,7 @@ struct KeyRoutes {
   std::map<NodeId, Endpoint> hosts = {};
   // By partition, the likely leader first. A list is empty if the instance knows the topic only from its own disk.
   std::vector<std::vector<NodeId>> replicas = {};
+  ClusterIdentity identity = {};  // empty from a release before 2.0
 };
 
 std::string EncodeKeyRequest(const KeyRequest& request);

@@ -107,7 +107,9 @@ class KeyRouterImpl final : public KeyRouter {
     absl::Status last_error;
 
     [[nodiscard]] absl::Status Late(absl::Duration timeout) const {
-      return NoResultInTime(absl::StrCat(topic->name, "-", index, " gave no result"), timeout, last_error);
+      // Another history's instances only say that they lack the replica.
+      const absl::Status& cause = IsOtherCluster(topic->last_error) ? topic->last_error : last_error;
+      return NoResultInTime(absl::StrCat(topic->name, "-", index, " gave no result"), timeout, cause);
     }
   };
   using PartitionPtr = std::shared_ptr<Partition>;
@@ -202,6 +204,7 @@ class KeyRouterImpl final : public KeyRouter {
   std::vector<Arrival> arrivals_ QUORATE_GUARDED_BY(mutex_);
 
   // Only the executor uses the rest.
+  ClusterPin pin_;
   std::map<std::string, Topic> topics_;
   std::map<uint64_t, Open> open_;
   std::map<NodeId, Instant> heard_at_;
@@ -721,6 +724,11 @@ void KeyRouterImpl::LookUp(Topic* topic) {
 }
 
 void KeyRouterImpl::OnRoutes(Topic* topic, absl::StatusOr<KeyRoutes> routes) {
+  // Every other request names the topic's id, so only routes can lead to another history.
+  if (routes.ok()) {
+    const bool is_same_topic = topic->routes.has_value() && topic->routes->topic_id == routes->topic_id;
+    if (absl::Status refusal = pin_.Admit(routes->identity); !refusal.ok() && !is_same_topic) routes = refusal;
+  }
   if (!routes.ok()) {
     // What a living server has said explains more than a dead one.
     if (topic->last_error.ok() || !WasNotReached(routes.status())) topic->last_error = routes.status();
@@ -732,13 +740,14 @@ void KeyRouterImpl::OnRoutes(Topic* topic, absl::StatusOr<KeyRoutes> routes) {
   if (routes->cluster != parts_.cluster) return;
   std::map<int32_t, PartitionPtr> gone;
   if (const std::optional<KeyRoutes>& old = topic->routes; old.has_value()) {
-    // Older routes count once no server has newer ones, as after a new founding of the cluster.
+    // Older routes count once no server has newer ones, as after a restore into a new cluster.
     if (routes->version < old->version && topic->older_routes++ <= parts_.servers.size() + old->hosts.size()) return;
     if (routes->topic_id != old->topic_id || routes->replicas.size() != old->replicas.size()) {
       gone.swap(topic->partitions);
     }
   }
   topic->older_routes = 0;
+  if (IsOtherCluster(topic->last_error)) topic->last_error = absl::OkStatus();
   topic->routes = *std::move(routes);
   for (const auto& [index, partition] : gone) {
     partition->is_gone = true;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "base/cluster_identity.h"
 #include "quorate/health.h"
 #include "quorate/member_service.h"
 #include "quorate/metadata.h"
@@ -40,6 +41,7 @@ struct InstancePort {
   AccessControl* access = nullptr;
   // Runs the application's code as a callback of the node (PublisherHub::CallHost).
   std::function<void(absl::FunctionRef<void()> callback)> run_callback = {};
+  std::function<ClusterIdentity()> identity = {};
 };
 
 // As in ClusterMemberOptions. Each may be null.
