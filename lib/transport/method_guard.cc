@@ -25,15 +25,19 @@ bool IsForAnonymousClients(absl::string_view method) {
 
 bool IsLibraryMethod(absl::string_view method) { return absl::StartsWith(method, "/quorate.v1."); }
 
-RpcHandler MethodGuard::Guarded(const std::string& method, RpcHandler handler) const {
-  if (wrapper_ != nullptr) handler = wrapper_(method, std::move(handler));
-  if (!restricts_anonymous_ || IsForAnonymousClients(method)) return handler;
+RpcHandler RefuseAnonymous(RpcHandler handler) {
   return [handler = std::move(handler)](RpcRequest request, RpcReply reply) mutable {
     if (!security::IsAnonymous(request.principal)) return handler(std::move(request), std::move(reply));
     std::move(reply)(MakeKafkaError(kafka_errors::kClusterAuthorizationFailed,
                                     absl::StrCat("the caller may not use ", request.method,
                                                  " without a certificate that the trust store accepts")));
   };
+}
+
+RpcHandler MethodGuard::Guarded(const std::string& method, RpcHandler handler) const {
+  if (wrapper_ != nullptr) handler = wrapper_(method, std::move(handler));
+  if (!restricts_anonymous_ || IsForAnonymousClients(method)) return handler;
+  return RefuseAnonymous(std::move(handler));
 }
 
 }  // namespace quorate::transport

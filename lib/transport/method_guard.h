@@ -19,6 +19,9 @@ namespace quorate::transport {
 // False for a method that an application has defined.
 bool IsLibraryMethod(absl::string_view method);
 
+// Returns a handler that passes on only the calls of callers with a principal.
+RpcHandler RefuseAnonymous(RpcHandler handler);
+
 class MethodGuard {
  public:
   using Wrapper = std::function<RpcHandler(const std::string& method, RpcHandler handler)>;
@@ -26,6 +29,7 @@ class MethodGuard {
   // If `restricts_anonymous`, anonymous callers get only those of the library's methods that read, write or describe.
   explicit MethodGuard(bool restricts_anonymous) : restricts_anonymous_(restricts_anonymous) {}
 
+  [[nodiscard]] bool restricts_anonymous() const { return restricts_anonymous_; }
   // The port's owner checks the handlers that are added from now on, too.
   void SetWrapper(Wrapper wrapper) { wrapper_ = std::move(wrapper); }
   [[nodiscard]] RpcHandler Guarded(const std::string& method, RpcHandler handler) const;

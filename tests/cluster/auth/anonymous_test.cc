@@ -130,9 +130,16 @@ TEST_CASE("Members roll from asking for no certificates to the default, and then
   CHECK_FALSE(members[4]->Write("x", absl::Milliseconds(200)).ok());
 }
 
-TEST_CASE("A host admits only peers with a certificate from its trust store", "[anonymous]") {
+TEST_CASE("A host admits only peers and commands with a certificate from its trust store", "[anonymous]") {
   const Site site;
-  const auto first = QuorumHost::Open(site.OptionsOf<QuorumHostOptions>(1, 2)).value();
+  auto with_command = site.OptionsOf<QuorumHostOptions>(1, 2);
+  with_command.attach_rpc = [](RpcServer* server) {
+    server->Handle("/own/Drain", [](const RpcRequest&, RpcReply reply) { std::move(reply)(std::string()); });
+    return absl::OkStatus();
+  };
+  const auto first = QuorumHost::Open(std::move(with_command)).value();
+  CHECK(IsRefused(CallAt(site.Port(1), site.Stranger(), "/own/Drain")));
+  CHECK(CallAt(site.Port(1), site.authority.Client("operator"), "/own/Drain") == absl::OkStatus());
   const auto second = QuorumHost::Open(site.OptionsOf<QuorumHostOptions>(2, 2)).value();
   auto options = site.OptionsOf<QuorumHostOptions>(3, 3);
   options.tls = site.Stranger();
