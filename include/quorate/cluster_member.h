@@ -67,7 +67,9 @@ class BrokerLayer;
 struct DeclaredTopic {
   std::string name = {};
   int32_t partitions = 0;
-  int16_t replicas = 1;             // the topic is created once this many instances have declared it
+  // The topic is created once this many instances have declared it. -1: one for each of `members`, up to three, and
+  // the topic grows with that list; but one for an ownership topic, which has no data.
+  int16_t replicas = -1;
   DataPlane* data_plane = nullptr;  // must outlive the member; several topics may share one
   TopicKind kind = TopicKind::kOwnership;
   std::optional<absl::Duration> lease = {};  // quorate.lease.ms

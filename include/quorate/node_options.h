@@ -105,10 +105,10 @@ struct NodeOptions {
   bool controlled_shutdown = true;  // controlled.shutdown.enable
 
   // ---- Topics -----------------------------------------------------------------------------------
-  int32_t num_partitions = 1;              // num.partitions
-  int16_t default_replication_factor = 1;  // default.replication.factor
-  bool delete_topics = true;               // delete.topic.enable
-  bool unclean_leader_election = false;    // unclean.leader.election.enable
+  int32_t num_partitions = 1;               // num.partitions
+  int16_t default_replication_factor = -1;  // default.replication.factor; -1: one for each broker, up to three
+  bool delete_topics = true;                // delete.topic.enable
+  bool unclean_leader_election = false;     // unclean.leader.election.enable
 
   // ---- Records, replicas, clients ---------------------------------------------------------------
   BrokerOptions broker;

@@ -127,6 +127,11 @@ constexpr ProblemKind kOfNodes[] = {
     {"topic_missing/others", kWarning, kNothing, "Start or update the other instances that declare it"},
     {"topic_missing/deleted", kWarning, kNothing,
      "Run quorate partitions restore or quorate topics --create, or stop declaring it"},
+    {"single_copy", kNotice, kNothing,
+     "Run quorate topics --alter --topic NAME --replication-factor 3. Any factor ends this notice, 1 too"},
+    {"single_copy/growing", kNotice, kNextStop,
+     "Wait. If this lasts, start the other brokers and make room on their disks, or set the topic's factor with "
+     "quorate topics --alter"},
     {"topic_differs", kNotice, kNothing,
      "Change the declaration, or the topic with quorate topics --alter or quorate configs --alter"},
     {"clients_refused", kNotice, kNothing,
@@ -254,8 +259,9 @@ constexpr absl::string_view kSameOnNode[] = {
 
 constexpr absl::string_view kOfOwnCopies[] = {"replica_behind", "raft_replica_failed", "raft_replica_hangs"};
 constexpr absl::string_view kSharedByNodes[] = {
-    "no_quorum",        "voter_lost",    "history_conflict", "under_replicated", "partitions_without_majority",
-    "too_few_replicas", "topic_missing", "topic_differs",    "host_down",        "import_interrupted"};
+    "no_quorum",         "voter_lost",       "history_conflict", "under_replicated", "partitions_without_majority",
+    "single_copy",       "too_few_replicas", "topic_missing",    "topic_differs",    "host_down",
+    "import_interrupted"};
 
 const ProblemKind* Find(absl::string_view key) {
   for (const absl::Span<const ProblemKind> rows : {absl::MakeConstSpan(kOfQuorums), absl::MakeConstSpan(kOfNodes)}) {

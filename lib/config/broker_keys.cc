@@ -204,8 +204,9 @@ constexpr KeyRow kBrokerKeys[] = {
         .Note("0: no backoff in a [crash loop](recover.md#crash-loops)."),
     Int("num.partitions", kField<&NodeOptions::num_partitions>, Bounds{1, limits::kPartitionsPerTopicMax},
         "The default number of partitions of a new topic."),
-    Int("default.replication.factor", kField<&NodeOptions::default_replication_factor>, Bounds{1, INT16_MAX},
-        "The default replication factor of a new topic."),
+    Int("default.replication.factor", kField<&NodeOptions::default_replication_factor>, Bounds{1, INT16_MAX, -1},
+        "The replication factor of a new topic that names none; -1: one replica for each broker, up to three.")
+        .Note("With -1, such topics [grow with the cluster](guarantees.md#replicas)."),
     Boolean("auto.create.topics.enable", kField<&BrokerOptions::auto_create_topics>,
             "Whether a topic is created when a client requests one that doesn't exist.")
         .Note("Only a Metadata request does so."),

@@ -9,6 +9,7 @@
 #include "controller/errors.h"
 #include "controller/owners.h"
 #include "controller/registry.h"
+#include "metadata/min_isr.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {
@@ -74,7 +75,7 @@ void Demote(const BrokerInfo& suspect, const ControllerConfig& config, Instant n
     record.id = id;
     if (current.leader == suspect.id) record.leader = *successor;
     const auto healthy = static_cast<size_t>(std::count_if(successor, current.isr.end(), is_healthy));
-    if (healthy >= std::max<size_t>(2, MinIsrOf(image, id.topic))) {
+    if (healthy >= static_cast<size_t>(std::max(2, metadata::MinIsrSettingOf(image, id.topic)))) {
       record.isr = current.isr;
       std::erase(*record.isr, suspect.id);
     }

@@ -11,7 +11,7 @@
 #include "absl/time/time.h"
 #include "config/node_defaults.h"
 #include "config/property_defaults.h"
-#include "config/topic_settings.h"
+#include "metadata/min_isr.h"
 #include "quorate/broker_options.h"
 #include "quorate/limits.h"
 #include "quorate/metadata.h"
@@ -28,8 +28,7 @@ struct ControllerConfig {
   bool delete_topic_enable = config::NodeDefaults().delete_topics;                         // delete.topic.enable
   // unclean.leader.election.enable
   bool unclean_leader_election_enable = config::NodeDefaults().unclean_leader_election;
-  // min.insync.replicas (controller/configs.h)
-  int32_t min_insync_replicas = config::TopicDefaults().min_insync_replicas;
+  int32_t min_insync_replicas = metadata::kUnsetMinIsr;  // min.insync.replicas (controller/configs.h)
   // offsets.topic.replication.factor
   int32_t offsets_replication_factor = BrokerOptions{}.offsets_topic_replication_factor;
   // transaction.state.log.replication.factor
@@ -49,6 +48,7 @@ struct ControllerConfig {
   int32_t share_state_replication_factor = config::defaults::kShareStateReplicationFactor;
   ConfigMap properties = {};  // NodeOptions::properties, which bound the settings of groups
   absl::Duration replace_absent_replicas_after = config::NodeDefaults().replace_absent_replicas_after;
+  bool is_broker = false;  // process.roles has both roles
 };
 
 }  // namespace quorate::controller

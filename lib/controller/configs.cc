@@ -29,6 +29,7 @@
 #include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
+#include "metadata/min_isr.h"
 #include "metadata/raft_groups.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
@@ -41,6 +42,8 @@ namespace {
 
 using metadata::ConfigResource;
 using metadata::ConfigResourceType;
+using metadata::kMinIsrKey;
+using metadata::kUnsetMinIsr;
 using Change = AlterConfigsRequest::Change;
 
 absl::Status InvalidConfig(absl::string_view message) { return MakeKafkaError(wire::kInvalidConfig, message); }
@@ -375,38 +378,33 @@ bool IsCordoned(const MetadataImage& image, NodeId broker) {
   return found != values.end() && absl::StripAsciiWhitespace(found->second) == "*";
 }
 
-size_t MinIsrOf(const MetadataImage& image, const TopicId& topic) {
-  for (const ConfigMap* values : {&image.TopicConfigs(topic), &image.ClusterConfigs()}) {
-    const auto found = values->find(kMinIsrKey);
-    int32_t value = 1;
-    if (found != values->end() && absl::SimpleAtoi(found->second, &value))
-      return static_cast<size_t>(std::max(value, 1));
-  }
-  return 1;
-}
-
 namespace {
 
+// Returns kUnsetMinIsr if there is nothing to publish.
 int32_t MinIsrToPublish(const ControllerConfig& config, const MetadataImage& image) {
-  const bool has_own = config.min_insync_replicas > 1 || config.properties.contains(kMinIsrKey);
-  return has_own ? config.min_insync_replicas : metadata::DefaultOfMembers(image, metadata::kDefaultMinIsrFeature);
+  if (config.min_insync_replicas > 1) return config.min_insync_replicas;
+  const int32_t of_brokers = metadata::DefaultOfBrokers(image, metadata::kDefaultMinIsrFeature);
+  if (config.min_insync_replicas == kUnsetMinIsr) return of_brokers > 1 ? of_brokers : kUnsetMinIsr;
+  // A published 1 would outlast the file's line, and hide a higher value there. So it is only for brokers that can't
+  // learn it otherwise.
+  const bool is_needed = image.quorate_version() >= kQuorateVersionSafeDefaults && of_brokers == 0 &&
+                         !config.is_broker && image.broker_count() > 0;
+  return is_needed ? 1 : kUnsetMinIsr;
 }
 
 }  // namespace
 
 bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image) {
   return image.quorate_version() >= kQuorateVersionElr && !image.ClusterConfigs().contains(kMinIsrKey) &&
-         MinIsrToPublish(config, image) > 1;
+         MinIsrToPublish(config, image) != kUnsetMinIsr;
 }
 
 // Sets the cluster-wide min.insync.replicas for the first time.
 //
-// Unlike PrepareMinIsr, this function needn't clear the lists of eligible leader replicas (ELR). A partition has an ELR
-// only while its ISR is smaller than min.insync.replicas. Until now that value was 1 for the affected topics, so only
-// partitions with an empty ISR have an ELR. Those partitions have no leader and commit nothing, so their ELR members
-// still have all committed records.
+// A value above 1 is at least the default, so no leader can commit what an eligible leader replica lacks.
 void PublishMinIsr(const ControllerConfig& config, Draft& draft) {
   if (!MustPublishMinIsr(config, draft.image())) return;
+  if (MinIsrToPublish(config, draft.image()) == 1) ClearElrs("", draft);
   draft.Add(metadata::ConfigRecord{metadata::ResourceOf(kNoNode), std::string(kMinIsrKey),
                                    absl::StrCat(MinIsrToPublish(config, draft.image()))});
 }

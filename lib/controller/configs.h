@@ -44,18 +44,13 @@ std::vector<std::string> SplitList(absl::string_view list);
 // lists that replica as an eligible leader replica (ELR, KIP-966).
 //
 // The ELR would be wrong if the leader used a lower min.insync.replicas than the controller, because the leader could
-// then keep committing records. Two rules prevent this: the controller uses exactly the value in the metadata, and a
-// leader uses that value or a higher one.
+// then keep committing records. Two rules prevent this: the controller uses exactly the value in the metadata
+// (metadata/min_isr.h), and a leader uses that value or a higher one.
 
-inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
-
-// Returns the topic's min.insync.replicas, or else the cluster-wide value, or else 1.
-size_t MinIsrOf(const MetadataImage& image, const TopicId& topic);
-
-// Returns true if the controller's configuration file sets min.insync.replicas above 1 and the metadata has no
-// cluster-wide value yet. PublishMinIsr then writes the file's value to the metadata. If the file lacks the key, the
-// registered members' value counts (metadata/default_replicas.h). The result is always false until quorate.version
-// reaches kQuorateVersionElr.
+// Returns true if the metadata has no cluster-wide min.insync.replicas yet, although a configuration file has a value
+// that the other nodes must follow. PublishMinIsr then writes that value to the metadata. The controller's own file
+// counts first, and then the registered brokers' highest value (metadata/default_replicas.h). The result is always
+// false until quorate.version reaches kQuorateVersionElr.
 bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image);
 void PublishMinIsr(const ControllerConfig& config, Draft& draft);
 

@@ -30,6 +30,7 @@
 #include "metadata/log_doubt.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "wire/messages/quorate.h"
 
 namespace quorate::controller {
 namespace {
@@ -106,6 +107,7 @@ void Controller::Renounce() {
   sweeper_.Clear();
   counts_.Clear();
   reports_.Clear();
+  growth_.Clear();
   sessions_.Clear();
 }
 
@@ -310,6 +312,17 @@ absl::StatusOr<Decision<wire::DescribePlacementResponse>> Controller::DescribePl
   });
 }
 
+absl::StatusOr<Decision<wire::ReportRoomResponse>> Controller::ReportRoom(const wire::ReportRoomRequest& request,
+                                                                          const RequestContext& ctx) {
+  return Make<wire::ReportRoomResponse>(ctx, [&](Draft& draft) -> absl::StatusOr<wire::ReportRoomResponse> {
+    if (absl::Status refused = growth_.TakeReport(request, draft.image()); !refused.ok()) return refused;
+    if (!sweeper_.pending()) growth_.Advance(draft);
+    // Without records there is no Replay, which would otherwise update this.
+    if (draft.size() == 0) NoteDefaults();
+    return wire::ReportRoomResponse();
+  });
+}
+
 absl::StatusOr<Decision<std::shared_ptr<void>>> Controller::DecideOnDraft(const RequestContext& ctx, bool validate_only,
                                                                           DraftDecision decide) {
   auto decision = Make<std::shared_ptr<void>>(ctx, [&](Draft& draft) {
@@ -344,8 +357,8 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
     if (!sweeper_.pending()) {
       // By itself: what a fenced broker led has a leader first.
       if (draft.size() == 0 && defaults_due_) {
-        AddOffsetsReplicas(config_, draft);
         PublishMinIsr(config_, draft);
+        if (draft.size() == 0) growth_.Advance(draft);
       }
       if (draft.size() == 0) placement_.OnTime(ctx.now, sessions_, draft);
       if (draft.size() == 0) silent_workers_.OnTime(ctx.now, config_, reports_, sessions_, draft);
@@ -396,7 +409,7 @@ absl::Status Controller::Replay(absl::Span<const metadata::Record> records, Offs
 }
 
 void Controller::NoteDefaults() {
-  defaults_due_ = MustPublishMinIsr(config_, *uncommitted_) || OffsetsNeedReplicas(config_, *uncommitted_);
+  defaults_due_ = MustPublishMinIsr(config_, *uncommitted_) || growth_.IsDue(*uncommitted_);
 }
 
 void Controller::Note(const metadata::Record& record) {

@@ -54,6 +54,7 @@
 #include "controller/admin_requests.h"
 #include "controller/config.h"
 #include "controller/draft.h"
+#include "controller/growth.h"
 #include "controller/leader_elections.h"
 #include "controller/partition_counts.h"
 #include "controller/partition_sweeper.h"
@@ -130,6 +131,8 @@ class Controller {
   absl::StatusOr<Decision<ReportLogsResponse>> ReportLogs(const ReportLogsRequest& request, const RequestContext& ctx);
   absl::StatusOr<Decision<wire::DescribePlacementResponse>> DescribePlacement(
       const wire::DescribePlacementRequest& request, const RequestContext& ctx);
+  absl::StatusOr<Decision<wire::ReportRoomResponse>> ReportRoom(const wire::ReportRoomRequest& request,
+                                                                const RequestContext& ctx);
   // Decides a request that needs nothing of the controller but its configuration. `decide` adds the records to the
   // draft, and returns the response, of any type. The request fails if it has too many records for one batch.
   using DraftDecision = absl::FunctionRef<absl::StatusOr<std::shared_ptr<void>>(const ControllerConfig&, Draft&)>;
@@ -188,6 +191,7 @@ class Controller {
   Suspicions suspicions_{config_.leader_balance_interval};
   LeaderBalance balance_;
   PlacementUpkeep placement_{config_};
+  Growth growth_{config_};
   LogReports reports_;
   PartitionCounts counts_;
   PartitionSweeper sweeper_{config_, reports_, &counts_};
@@ -195,7 +199,7 @@ class Controller {
   MetadataImagePtr uncommitted_;
   Prospect prospect_;
   uint64_t unclean_elections_ = 0;
-  bool defaults_due_ = false;   // min.insync.replicas is to be published, or the offsets topic needs replicas
+  bool defaults_due_ = false;   // min.insync.replicas is to be published, or a partition is to grow
   bool may_shut_down_ = false;  // a broker in controlled shutdown has, or had, partitions to leave
 };
 

@@ -13,10 +13,12 @@
 #include "controller/configs.h"
 #include "controller/election.h"
 #include "controller/errors.h"
+#include "controller/factor.h"
 #include "controller/owners.h"
 #include "controller/placement.h"
 #include "controller/terms.h"
 #include "metadata/hosting.h"
+#include "metadata/placement_section.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
@@ -86,8 +88,7 @@ absl::StatusOr<int32_t> CheckCount(const RequestedGrowth& requested, int32_t pre
   }
   // These topics can't get more partitions. Each group id or transactional id maps to a partition, and the mapping
   // depends on the partition count. With a new count, an id could map to a partition that doesn't hold its state.
-  if (requested.name == "__consumer_offsets" || requested.name == "__transaction_state" ||
-      requested.name == "__share_group_state") {
+  if (IsInternal(requested.name)) {
     return MakeKafkaError(kInvalidPartitions, absl::StrCat("The topic ", requested.name, " can't get more partitions, ",
                                                            "because its coordinators would lose their state."));
   }
@@ -157,7 +158,10 @@ absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Dra
     partition.leader_epoch = std::max(partition.leader_epoch, *first_epoch);
     draft.Add(metadata::PartitionRecord{{topic->id, index++}, std::move(partition)});
   }
-  if (requested.assignments.has_value()) PinAssignments({topic->id, present}, kind, placed, draft);
+  if (!requested.assignments.has_value()) return absl::OkStatus();
+  PinAssignments({topic->id, present}, kind, placed, draft);
+  if (metadata::FactorChoiceOf(draft.image(), topic->id) == metadata::FactorChoice::kCluster)
+    NoteOperatorsChoice(topic->id, draft);
   return absl::OkStatus();
 }
 

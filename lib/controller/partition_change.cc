@@ -10,6 +10,7 @@
 #include "controller/raft_topics.h"
 #include "controller/recovery.h"
 #include "metadata/log_doubt.h"
+#include "metadata/min_isr.h"
 #include "metadata/shard_feature.h"
 
 namespace quorate::controller {
@@ -17,6 +18,10 @@ namespace {
 
 bool IsAmong(const ReplicaList& members, NodeId replica) {
   return std::find(members.begin(), members.end(), replica) != members.end();
+}
+
+int32_t MinIsrUnder(const PartitionRules& rules, NodeId leader) {
+  return rules.image == nullptr ? rules.min_isr : metadata::MinIsrUnder(rules.min_isr, *rules.image, leader);
 }
 
 struct Confirmation {
@@ -36,7 +41,8 @@ Confirmation ConfirmationOfRemoval(const PartitionInfo& current, const Partition
   const auto joins_to_stay = [&](NodeId id) { return !IsAmong(current.isr, id) && !IsAmong(removing, id); };
   if (std::ranges::any_of(isr, joins_to_stay)) return {};
   // Another epoch would make the application open its logs again, so that a slow one would never finish.
-  const bool is_confirming = next == current.leader && CompletesReassignment(current, current.isr, next, rules.min_isr);
+  const bool is_confirming =
+      next == current.leader && CompletesReassignment(current, current.isr, next, MinIsrUnder(rules, next));
   return is_confirming ? Confirmation{isr != current.isr} : Confirmation{true, next};
 }
 
@@ -100,15 +106,15 @@ ElectionMode ModeInForce(const PartitionInfo& current, const PartitionTarget& ta
 PartitionRules RulesOf(Placer& placer, const TopicId& topic) {
   const MetadataImage& image = placer.image();
   const TopicKind kind = image.KindOf(topic);
-  PartitionRules rules{image.quorate_version(), MinIsrOf(image, topic), metadata::LastRecovery(image).leader_epoch,
-                       &image, kind};
+  PartitionRules rules{image.quorate_version(), metadata::MinIsrSettingOf(image, topic),
+                       metadata::LastRecovery(image).leader_epoch, &image, kind};
   if (kind != TopicKind::kRecords) rules.placer = &placer;
   return rules;
 }
 
 PartitionRules RulesOf(Draft& draft, const TopicId& topic) { return RulesOf(draft.placer(), topic); }
 
-bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr, NodeId leader, size_t min_isr) {
+bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr, NodeId leader, int32_t min_isr) {
   const ReplicaList& adding = current.adding_replicas;
   const ReplicaList& removing = current.removing_replicas;
   if (leader == kNoNode || (adding.empty() && removing.empty())) return false;
@@ -118,8 +124,9 @@ bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr,
   const auto in_sync_beside = [&](const ReplicaList& others) {
     return static_cast<size_t>(std::count_if(isr.begin(), isr.end(), [&](NodeId id) { return !IsAmong(others, id); }));
   };
-  const size_t wanted = std::max(min_isr, in_sync_beside(adding));
-  return in_sync_beside(removing) >= std::min(wanted, current.replicas.size() - removing.size());
+  const size_t staying = current.replicas.size() - removing.size();
+  const size_t wanted = std::max(static_cast<size_t>(metadata::MinIsrFor(min_isr, staying)), in_sync_beside(adding));
+  return in_sync_beside(removing) >= std::min(wanted, staying);
 }
 
 ReplicaList InReplicaOrder(const ReplicaList& replicas, const ReplicaList& members) {
@@ -163,7 +170,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   Confirmation confirmation;
   if (target.cancels_reassignment) {
     EndReassignment(current, current.adding_replicas, isr, record);
-  } else if (CompletesReassignment(current, isr, election.leader, rules.min_isr)) {
+  } else if (CompletesReassignment(current, isr, election.leader, MinIsrUnder(rules, election.leader))) {
     confirmation = ConfirmationOfRemoval(current, target, isr, election.leader, rules);
     if (!confirmation.is_awaited) EndReassignment(current, current.removing_replicas, isr, record);
   }
@@ -171,8 +178,10 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   // Replicas that are being added don't raise the minimum, or a growing partition would refuse writes.
   const size_t replica_count = replicas.size() - record.adding_replicas.value_or(current.adding_replicas).size();
   if (has_elr) {
+    // These are the replicas after the change, so a reassignment that lowers the minimum also clears the list.
+    const auto min_isr = static_cast<size_t>(metadata::MinIsrFor(MinIsrUnder(rules, election.leader), replica_count));
     // After a lossy election the leader's log is the only measure of completeness.
-    const bool watermark_stands = !lossy && isr.size() < std::min(rules.min_isr, replica_count);
+    const bool watermark_stands = !lossy && isr.size() < std::min(min_isr, replica_count);
     elr = watermark_stands ? EligibleBeside(isr, current, target.distrusted) : ReplicaList();
     std::erase_if(elr, [&](NodeId replica) { return !IsAmong(replicas, replica); });
     // A running member that lost the comparison of logs may lack committed records.

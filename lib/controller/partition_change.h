@@ -53,8 +53,8 @@ struct PartitionTarget {
 
 // The part of the metadata that the rules depend on.
 struct PartitionRules {
-  int16_t level = 0;  // of quorate.version
-  size_t min_isr = 1;
+  int16_t level = 0;                     // of quorate.version
+  int32_t min_isr = 1;                   // a setting (metadata/min_isr.h)
   int32_t recovery_epoch = 0;            // RecoveryRecord::leader_epoch
   const MetadataImage* image = nullptr;  // for the brokers' doubts; null: there are none
   TopicKind kind = TopicKind::kRecords;
@@ -69,8 +69,9 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
                                                                     Acceptable acceptable, const PartitionRules& rules);
 
 // Whether the reassignment can end with this ISR. Dropping replicas must leave neither fewer in sync than the minimum,
-// nor fewer than there are among the original replicas, unless the whole target is in sync.
-bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr, NodeId leader, size_t min_isr);
+// nor fewer than there are among the original replicas, unless the whole target is in sync. `min_isr` is a
+// setting, so the minimum is that of the target.
+bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr, NodeId leader, int32_t min_isr);
 
 // The record that begins to move the partition to the replicas `target`. It keeps its present replicas until the new
 // ones are in sync. A reassignment in progress is superseded, and its adding replicas stay marked as such, so that a

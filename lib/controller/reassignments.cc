@@ -8,11 +8,13 @@
 #include "controller/admin_decisions.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
+#include "controller/factor.h"
 #include "controller/owners.h"
 #include "controller/partition_change.h"
 #include "controller/raft_topics.h"
 #include "metadata/hosting.h"
 #include "metadata/log_doubt.h"
+#include "metadata/placement_section.h"
 #include "metadata/raft_groups.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
@@ -143,6 +145,24 @@ absl::Status CancelReassignment(const ReassignedPartition& partition, const LogR
   return absl::OkStatus();
 }
 
+// Whether the request says how many replicas the topic should have, or which. A request that must keep the factor only
+// balances the load, and one that leaves a cordoned or unregistered broker only evacuates it.
+bool ChoosesReplicas(const ReassignedPartition& partition, const std::optional<ReplicaList>& target,
+                     bool may_change_factor, const MetadataImage& image) {
+  const PartitionInfo& current = partition.info;
+  const bool grows = metadata::FactorChoiceOf(image, partition.id.topic) == metadata::FactorChoice::kCluster;
+  // A cancelled growth would otherwise begin again at once.
+  if (!target.has_value()) return grows && current.removing_replicas.empty();
+  const auto is_evacuated = [&](NodeId broker) {
+    return std::ranges::count(*target, broker) == 0 &&
+           (image.FindBroker(broker) == nullptr || IsCordoned(image, broker));
+  };
+  if (!may_change_factor || std::ranges::any_of(current.replicas, is_evacuated)) return false;
+  // Of another topic, only a single copy is worth noting. Moving one doesn't say that one is enough.
+  const ReplicaList staying = metadata::StayingReplicas(current);
+  return grows || (target->size() == 1 && (staying.size() > 1 || staying == *target));
+}
+
 absl::Status AlterReassignment(const AlterReassignmentsRequest::Partition& requested, bool may_change_factor,
                                const LogReports& reports, Draft& draft) {
   const std::optional<TopicInfo> topic = draft.image().FindTopic(requested.topic);
@@ -158,9 +178,12 @@ absl::Status AlterReassignment(const AlterReassignmentsRequest::Partition& reque
       !metadata::IsAssignmentInForce(draft.image(), partition.id))
     return partition.Refuse(
         "must wait until the quorum recovery is confirmed, and its Raft group has reported its voters");
-  return requested.replicas.has_value()
-             ? StartReassignment(partition, *requested.replicas, may_change_factor, reports, draft)
-             : CancelReassignment(partition, reports, draft);
+  absl::Status altered = requested.replicas.has_value()
+                             ? StartReassignment(partition, *requested.replicas, may_change_factor, reports, draft)
+                             : CancelReassignment(partition, reports, draft);
+  if (altered.ok() && ChoosesReplicas(partition, requested.replicas, may_change_factor, draft.image()))
+    NoteOperatorsChoice(topic->id, draft);
+  return altered;
 }
 
 }  // namespace

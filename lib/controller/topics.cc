@@ -10,7 +10,6 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
-#include "absl/functional/function_ref.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -19,14 +18,13 @@
 #include "controller/configs.h"
 #include "controller/deleted_topics.h"
 #include "controller/errors.h"
+#include "controller/factor.h"
 #include "controller/imports.h"
 #include "controller/new_partitions.h"
 #include "controller/owners.h"
-#include "controller/partition_change.h"
 #include "controller/placement.h"
 #include "controller/raft_topics.h"
 #include "controller/terms.h"
-#include "metadata/default_replicas.h"
 #include "metadata/hosting.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_state.h"
@@ -106,11 +104,6 @@ absl::StatusOr<std::vector<ReplicaList>> TakeAssignments(const AskedTopic& asked
   return replicas;
 }
 
-int32_t DefaultFactorOf(TopicKind kind, const ControllerConfig& config, const MetadataImage& image) {
-  if (kind != TopicKind::kRecords || config.default_replication_factor != 1) return config.default_replication_factor;
-  return metadata::DefaultReplicasOfMembers(image);
-}
-
 // A declared topic may still wait for its instances. A Kafka topic with its name would keep them all unready.
 absl::Status CheckNotDeclared(const std::string& name, const MetadataImage& image) {
   const std::string feature = absl::StrCat(metadata::kTopicFeaturePrefix, name);
@@ -139,7 +132,7 @@ absl::StatusOr<std::vector<ReplicaList>> Place(const AskedTopic& asked, const Co
                                                            limits::kPartitionsPerTopicMax, ", or -1 for the default."));
   }
   const int32_t factor =
-      asked.replication_factor == -1 ? DefaultFactorOf(kind, config, draft.image()) : asked.replication_factor;
+      asked.replication_factor == -1 ? NamedDefaultFactor(config, draft.image(), kind) : asked.replication_factor;
   const int32_t count = asked.partitions == -1 ? config.default_partitions : asked.partitions;
   if (factor > static_cast<int32_t>(limits::kReplicasMax)) {
     return MakeKafkaError(kInvalidReplicationFactor,
@@ -147,6 +140,7 @@ absl::StatusOr<std::vector<ReplicaList>> Place(const AskedTopic& asked, const Co
                                        limits::kReplicasMax, " replicas are allowed."));
   }
   if (count >= static_cast<int32_t>(limits::kRecordsPerOperationMax)) return TooManyRecords();
+  if (factor == -1) return PlaceUnnamed(draft, kind, asked.name, count, random);
   return PlaceTopic(draft, kind, asked.name, count, factor, random);
 }
 
@@ -203,7 +197,10 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
     const int32_t first_epoch = BeginTermsOfTopic(id, asked.name, draft);
     for (PartitionInfo& partition : partitions) partition.leader_epoch = first_epoch;
   }
-  draft.Add(metadata::TopicRecord{id, asked.name});
+  const bool is_named =
+      !assigned.empty() || asked.replication_factor != -1 || NamedDefaultFactor(config, image, kind) != -1;
+  draft.Add(metadata::TopicRecord{id, asked.name,
+                                  ChoiceForNewTopic(image, kind, is_named, static_cast<size_t>(replication_factor))});
   for (const auto& [key, value] : *configs) {
     draft.Add(metadata::ConfigRecord{{metadata::ConfigResourceType::kTopic, asked.name}, key, value});
   }
@@ -229,58 +226,6 @@ bool MayBeCut(const CreateTopicsRequest& request, const ControllerConfig& config
                std::max(asked.assignments.size(), static_cast<size_t>(partitions)) * RecordsPerPartition(asked);
   }
   return !request.validate_only && records <= limits::kRecordsPerOperationMax;
-}
-
-constexpr absl::string_view kOffsetsTopicName = "__consumer_offsets";
-constexpr absl::string_view kTransactionsTopicName = "__transaction_state";
-constexpr absl::string_view kShareStateTopicName = "__share_group_state";
-
-// An active broker without a replica of the partition, in a rack without one if possible; kNoNode if there is none.
-NodeId ChooseNewReplica(const MetadataImage& image, const metadata::PartitionState& partition) {
-  ReplicaList in_new_rack;
-  ReplicaList in_used_rack;
-  image.ForEachBroker([&](const BrokerInfo& broker) {
-    if (!broker.active() || partition.HasReplica(broker.id) || IsCordoned(image, broker.id)) return true;
-    if (!metadata::CanHost(broker, TopicKind::kRecords)) return true;
-    bool is_used = false;
-    for (size_t i = 0; i < partition.replica_count(); ++i) {
-      const BrokerInfo* replica = image.FindBroker(partition.replica(i));
-      is_used = is_used || (replica != nullptr && replica->rack == broker.rack);
-    }
-    (is_used ? in_used_rack : in_new_rack).push_back(broker.id);
-    return true;
-  });
-  const ReplicaList& candidates = in_new_rack.empty() ? in_used_rack : in_new_rack;
-  return candidates.empty() ? kNoNode : candidates[static_cast<size_t>(partition.partition()) % candidates.size()];
-}
-
-// Calls `visit` with each partition that can get a further replica, and that replica, until it returns false.
-// Returns false if it did.
-bool ForEachMissingReplicaOf(absl::string_view name, int32_t replication_factor, const MetadataImage& image,
-                             absl::FunctionRef<bool(const PartitionId&, NodeId)> visit) {
-  const std::optional<TopicInfo> topic = image.FindTopic(name);
-  if (!topic.has_value() || image.quorate_version() < kQuorateVersionElr) return true;
-  const size_t wanted =
-      std::min({static_cast<size_t>(replication_factor), image.broker_count(), size_t{limits::kReplicasMax}});
-  const metadata::TopicsState& topics = image.state().topics();
-  const metadata::TopicState& state = topics.topics[*topics.FindTopicSlot(topic->id)];
-  for (int32_t p = 0; p < state.partition_count; ++p) {
-    const metadata::PartitionState& partition = topics.partitions[state.SlotOf(p)];
-    // Without a leader there is nothing to copy, and a recovery would have one more replica to wait for.
-    if (partition.replica_count() >= wanted || partition.leader() == kNoNode) continue;
-    if (partition.is_reassigning() && !partition.Unpack().removing_replicas.empty()) continue;  // an operator moves it
-    const NodeId replica = ChooseNewReplica(image, partition);
-    if (replica != kNoNode && !visit({topic->id, p}, replica)) return false;
-  }
-  return true;
-}
-
-void ForEachMissingReplica(const ControllerConfig& config, const MetadataImage& image,
-                           absl::FunctionRef<bool(const PartitionId&, NodeId)> visit) {
-  if (ForEachMissingReplicaOf(kOffsetsTopicName, config.offsets_replication_factor, image, visit) &&
-      ForEachMissingReplicaOf(kTransactionsTopicName, config.transactions_replication_factor, image, visit)) {
-    ForEachMissingReplicaOf(kShareStateTopicName, config.share_state_replication_factor, image, visit);
-  }
 }
 
 }  // namespace
@@ -366,26 +311,6 @@ absl::StatusOr<DeleteTopicsResponse> DeleteTopics(const DeleteTopicsRequest& req
     response.topics.push_back(std::move(answer));
   }
   return response;
-}
-
-bool OffsetsNeedReplicas(const ControllerConfig& config, const MetadataImage& image) {
-  bool found = false;
-  ForEachMissingReplica(config, image, [&found](const PartitionId&, NodeId) {
-    found = true;
-    return false;
-  });
-  return found;
-}
-
-void AddOffsetsReplicas(const ControllerConfig& config, Draft& draft) {
-  const MetadataImage& image = draft.image();
-  ForEachMissingReplica(config, image, [&](const PartitionId& id, NodeId replica) {
-    const PartitionInfo current = *image.FindPartition(id.topic, id.partition);
-    ReplicaList target = current.replicas;
-    target.push_back(replica);
-    draft.Add(BeginReassignment(id, current, target));
-    return draft.size() < config.slice_records;
-  });
 }
 
 // ---- Topic names ----------------------------------------------------------------------------------------------------

@@ -26,15 +26,6 @@ absl::StatusOr<CreateTopicsResponse> CreateTopics(const CreateTopicsRequest& req
 absl::StatusOr<DeleteTopicsResponse> DeleteTopics(const DeleteTopicsRequest& request, const ControllerConfig& config,
                                                   Portion& portion, Draft& draft);
 
-// Adds replicas to __consumer_offsets as brokers are unfenced, up to offsets.topic.replication.factor. The topic is
-// created with the brokers that exist when the first consumer arrives, which may be a single one. The same holds for
-// __transaction_state and __share_group_state, with their own keys.
-
-// Whether AddOffsetsReplicas would add a record.
-bool OffsetsNeedReplicas(const ControllerConfig& config, const MetadataImage& image);
-// Adds one replica to each partition that lacks one, for at most a slice of partitions. The draft must be settled.
-void AddOffsetsReplicas(const ControllerConfig& config, Draft& draft);
-
 // ---- Topic names ----------------------------------------------------------------------------------------------------
 //
 // Which topic names are allowed. Pure.

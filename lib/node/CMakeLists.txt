@@ -23,6 +23,7 @@ quorate_room(cluster
           ../cluster/health/monitor/node_health.cc ../cluster/health/monitor/node_problems.cc
           ../cluster/health/monitor/survey_target.cc ../cluster/reports/broker_probes.cc
           ../cluster/reports/broker_watch.cc ../cluster/reports/disk_probe.cc ../cluster/reports/log_reporter.cc
+          ../cluster/reports/room_reporter.cc ../cluster/health/monitor/single_copies.cc
           advertised_names.cc
   SEEDED_SOURCES ../cluster/sharded_state/decisions.cc ../cluster/data_plane/log_memory.cc
           ../cluster/data_plane/shard_table.cc ../cluster/data_plane/term_keeper.cc

@@ -14,6 +14,7 @@
 #include "cluster/health/cluster_facts.h"
 #include "cluster/registration/lifecycle.h"
 #include "cluster/reports/log_reporter.h"
+#include "cluster/reports/room_reporter.h"
 #include "cluster/requests/service.h"
 #include "cluster/server/handlers/backend.h"
 #include "config/keys.h"
@@ -64,6 +65,8 @@ class RecordPlane {
   virtual void Detach() = 0;
 
   [[nodiscard]] virtual std::vector<http::DiskFacts> DescribeDisks() const = 0;
+  // Blocks on the disks.
+  [[nodiscard]] virtual DiskUse MeasureUse() const = 0;
   [[nodiscard]] virtual std::vector<HealthProblem> Problems() const = 0;
   virtual void CollectMetrics(MetricsBuilder* out) const = 0;
   // The age of the oldest pending write.

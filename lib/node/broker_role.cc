@@ -6,13 +6,18 @@
 #include "absl/strings/str_cat.h"
 #include "base/awaited.h"
 #include "cluster/health/monitor/member_parts.h"
+#include "cluster/reports/disk_probe.h"
 #include "cluster/sharded_state/plane.h"
+#include "config/option_fields.h"
 #include "config/property_defaults.h"
+#include "metadata/default_replicas.h"
 #include "metadata/deleted_topics_section.h"
 #include "metadata/former_epoch.h"
 #include "metadata/hosting.h"
+#include "metadata/min_isr.h"
 #include "metadata/records.h"
 #include "metadata/shard_feature.h"
+#include "node/broker_settings.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
 #include "wire/errors.h"
@@ -63,6 +68,13 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
     broker.features.push_back(
         {std::string(metadata::kAcknowledgementFeature), 0, metadata::kAcknowledgementVersionMax});
   }
+  if (options_.hosts_kafka_topics && options_.default_replication_factor > 0)
+    broker.features.push_back(
+        metadata::FeatureOfDefault(metadata::kNamedFactorFeature, options_.default_replication_factor));
+  if (options_.properties.contains(metadata::kMinIsrKey)) {
+    broker.features.push_back(metadata::FeatureOfDefault(
+        metadata::kDefaultMinIsrFeature, config::BrokerNumber(options_.properties, metadata::kMinIsrKey)));
+  }
   if (const MemberParts* member = dependencies_.member.get(); member != nullptr) {
     broker.features.insert(broker.features.end(), member->features.begin(), member->features.end());
   }
@@ -92,6 +104,14 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
                           parts_.data->contact(), dependencies_.log_sink, parts_.write_age});
 }
 
+RoomReporter::Parts BrokerRole::PartsForRoomReporter() const {
+  const auto measure = [this] {
+    if (records_ != nullptr) return records_->MeasureUse();
+    return DiskUse{RoomOn(ProbeDisk(options_.id, dependencies_.files, options_.metadata_dir(), /*has_journal=*/false))};
+  };
+  return {ControllerConfigOf(options_), dependencies_.clock, dependencies_.executors, parts_.requests, measure};
+}
+
 void BrokerRole::Start() {
   lifecycle_->Start();
   lifecycle_->SetReady();
@@ -106,6 +126,7 @@ void BrokerRole::Stop() {
   lifecycle_->Stop();
   isr_keeper_->Stop();
   for (const auto& reporter : log_reporters_) reporter->Stop();
+  room_reporter_.Stop();
   probes_->Stop();
   if (parts_.shards != nullptr) parts_.shards->Stop();
   if (raft_ != nullptr) raft_->Stop();
@@ -154,6 +175,7 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   if (parts_.shards != nullptr) parts_.shards->OnMetadata(image, delta);
   if (raft_ != nullptr) raft_->OnMetadata(image, delta);
   for (const auto& reporter : log_reporters_) reporter->OnMetadata(image, delta);
+  room_reporter_.OnMetadata(image, delta);
   lifecycle_->OnMetadata(image->provenance().end, metadata::LastRecovery(*image).broker_epoch_base);
   if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
     parts_.executor->Post([this] { ChooseIsrOwner(); });
@@ -195,6 +217,8 @@ void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
   if (parts_.shards != nullptr) parts_.shards->SetBrokerEpoch(now.epoch, leading_epoch_);
   if (raft_ != nullptr) raft_->SetBrokerEpoch(now.epoch);
   for (const auto& reporter : log_reporters_) reporter->SetBrokerEpoch(now.epoch);
+  // A worker stores nothing.
+  if (dependencies_.member == nullptr || !dependencies_.member->is_worker) room_reporter_.SetBrokerEpoch(now.epoch);
   probes_->SetBrokerEpoch(leading_epoch_);
   ChooseIsrOwner();
   parts_.status->Update([&](NodeStatus& status) {

@@ -22,6 +22,7 @@
 #include "cluster/registration/lifecycle.h"
 #include "cluster/replication/isr_keeper.h"
 #include "cluster/reports/broker_probes.h"
+#include "cluster/reports/room_reporter.h"
 #include "node/instance_port.h"
 #include "node/metadata_applier.h"
 #include "node/protocol_server.h"
@@ -60,12 +61,15 @@ class BrokerRole {
   // Moves this broker's partition leaderships to other brokers, and then halts the node.
   void LeaveBecause(absl::Status cause);
   void Stop();
+  // Call it after Stop, before the journal and the requests end. It may block on the disks.
+  void Close() { room_reporter_.Close(); }
 
  private:
   void OnBrokerStatus(const broker::LifecycleStatus& now);
   void HandOver(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   void HandOverPartitions(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   void ChooseIsrOwner();
+  [[nodiscard]] RoomReporter::Parts PartsForRoomReporter() const;
   [[nodiscard]] bool HasDisk() const;
   void StoreBrokerEpoch(BrokerEpoch epoch);
 
@@ -75,6 +79,7 @@ class BrokerRole {
   RecordPlane* const records_ = parts_.data->records();          // null without Kafka topics
   raft_topics::Plane* const raft_ = RaftPlaneIn(dependencies_);  // null without Raft groups
   std::vector<std::shared_ptr<LogReporter>> log_reporters_;
+  RoomReporter room_reporter_{PartsForRoomReporter()};
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;
   std::shared_ptr<BrokerProbes> probes_;

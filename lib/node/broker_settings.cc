@@ -6,6 +6,7 @@
 #include "base/memory_budget.h"
 #include "cluster/reports/broker_probes.h"
 #include "config/option_fields.h"
+#include "metadata/min_isr.h"
 
 namespace quorate::node {
 
@@ -20,8 +21,9 @@ controller::ControllerConfig ControllerConfigOf(const NodeOptions& options) {
   config.unclean_leader_election_enable = options.unclean_leader_election;
   config.quorate_version_max = options.quorate_version_max;
   const auto number = [&](absl::string_view key) { return config::BrokerNumber(options.properties, key); };
-  config.min_insync_replicas =
-      static_cast<int32_t>(config::BrokerNumber(config::FileValues(options), "min.insync.replicas"));
+  if (options.properties.contains(metadata::kMinIsrKey))
+    config.min_insync_replicas = static_cast<int32_t>(number(metadata::kMinIsrKey));
+  config.is_broker = options.is_broker;
   config.offsets_replication_factor = options.broker.offsets_topic_replication_factor;
   config.transactions_replication_factor = options.broker.transaction_log_replication_factor;
   config.replace_absent_replicas_after = options.replace_absent_replicas_after;

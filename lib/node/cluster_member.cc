@@ -80,28 +80,11 @@ std::vector<HealthProblem> FindSharedLoopback(const MetadataImage& image, NodeId
   return problems;
 }
 
-// A topic from before the cluster grew keeps its one replica, and no disk may be replaced until it has more.
-std::vector<HealthProblem> FindSoleReplicas(const MetadataImage& image) {
-  std::vector<HealthProblem> problems;
-  const int16_t wanted = metadata::DefaultReplicasOfMembers(image);
-  if (wanted == 1 || std::cmp_less(metadata::CountHosts(image, TopicKind::kRecords), wanted)) return problems;
-  image.ForEachTopic([&](const TopicInfo& topic) {
-    if (image.KindOf(topic.id) != TopicKind::kRecords) return true;
-    bool has_sole = false;
-    image.ForEachPartition(topic.id, [&](const PartitionId& /*id*/, const PartitionInfo& partition) {
-      has_sole = partition.replicas.size() == partition.removing_replicas.size() + 1;
-      return !has_sole;
-    });
-    if (!has_sole) return true;
-    const ConfigMap& configs = image.TopicConfigs(topic.id);
-    if (const auto set = configs.find("min.insync.replicas"); set != configs.end() && set->second == "1") return true;
-    problems.push_back(
-        MakeProblem("too_few_replicas", absl::StrCat("the topic ", topic.name, " has only one replica"),
-                    absl::StrCat("Run quorate topics --alter --topic ", topic.name, " --replication-factor ", wanted,
-                                 "; or, if one is enough, set the topic's min.insync.replicas to 1")));
-    return false;
-  });
-  return problems;
+// The brokers that a new Kafka topic needs, or 0 without `kafka`.
+size_t BrokersNeeded(const MemberPlan& plan) {
+  if (plan.make_layer == nullptr) return 0;
+  const int16_t named = plan.node.default_replication_factor;
+  return named > 0 ? static_cast<size_t>(named) : ListedMembersOf(plan.node);
 }
 
 class RunningMember final : public ClusterMember {
@@ -109,8 +92,8 @@ class RunningMember final : public ClusterMember {
   explicit RunningMember(const MemberPlan& plan)
       : id_(plan.node.id),
         clock_(plan.dependencies.clock),
-        brokers_needed_(plan.make_layer == nullptr ? 0 : plan.node.default_replication_factor),
-        topics_(std::make_shared<DeclaredTopics>(id_, plan.topics)),
+        brokers_needed_(BrokersNeeded(plan)),
+        topics_(std::make_shared<DeclaredTopics>(id_, plan.topics, ListedMembersOf(plan.node))),
         creator_(plan.dependencies.executors->MakeSerial("quorate-member")) {}
 
   absl::Status Start(MemberPlan plan) {
@@ -236,13 +219,11 @@ class RunningMember final : public ClusterMember {
         std::ranges::any_of(plan.topics, [](const DeclaredTopic& topic) { return topic.data_plane != nullptr; });
     if (plan.is_worker) parts->features.push_back({std::string(metadata::kWorkerFeature)});
     const bool has_kafka = plan.make_layer != nullptr;
-    if (has_kafka) {
-      parts->features.push_back(
-          {std::string(metadata::kDefaultReplicasFeature), 0, plan.node.default_replication_factor});
-      const int64_t min_isr = config::BrokerNumber(plan.node.properties, "min.insync.replicas");
-      parts->features.push_back({std::string(metadata::kDefaultMinIsrFeature), 0,
-                                 static_cast<int16_t>(std::min<int64_t>(min_isr, INT16_MAX))});
-    }
+    const auto add_default = [&parts](absl::string_view name, size_t value) {
+      parts->features.push_back(metadata::FeatureOfDefault(name, static_cast<int64_t>(value)));
+    };
+    if (has_kafka) add_default(metadata::kDefaultReplicasFeature, brokers_needed_);
+    if (!plan.is_worker) add_default(metadata::kListedMembersFeature, ListedMembersOf(plan.node));
     DeclareTopics(plan.topics, plan.configure_host, parts.get());
     if (!plan.is_worker && parts->raft == nullptr)
       host_list_ =
@@ -259,7 +240,6 @@ class RunningMember final : public ClusterMember {
     parts->topic_problems = [topics = topics_, has_kafka, id = id_, listener](const MetadataImage& image) {
       std::vector<HealthProblem> problems = topics->Problems(image);
       if (has_kafka) AppendProblems(FindSharedLoopback(image, id, listener), &problems);
-      AppendProblems(FindSoleReplicas(image), &problems);
       return problems;
     };
     return parts;

@@ -1,5 +1,6 @@
 #include "node/declared_topics.h"
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "config/auto_creation.h"
 #include "config/keys.h"
 #include "controller/topics.h"
+#include "metadata/default_replicas.h"
 #include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "metadata/raft_groups.h"
@@ -84,7 +86,8 @@ std::vector<std::string> DifferencesFrom(const NewTopic& wanted, const TopicInfo
     differences.push_back(absl::StrCat(topic.partition_count, " partitions instead of ", wanted.partitions));
   }
   const std::optional<PartitionInfo> first = image.FindPartition(topic.id, 0);
-  if (first.has_value() && first->adding_replicas.empty() && std::ssize(first->replicas) != wanted.replication_factor) {
+  if (wanted.replication_factor != kDefaultReplicas && first.has_value() && first->adding_replicas.empty() &&
+      std::ssize(first->replicas) != wanted.replication_factor) {
     differences.push_back(absl::StrCat(first->replicas.size(), " replicas instead of ", wanted.replication_factor));
   }
   const ConfigMap& configs = image.TopicConfigs(topic.id);
@@ -101,10 +104,11 @@ std::string DeclaredSubject(const NewTopic& wanted, NodeId self) {
   return absl::StrCat("the topic ", wanted.name, ", which node ", self.value(), " declares, ");
 }
 
-// An ownership topic has no data, so it needs no copies.
+// An ownership topic has no data, so it needs no copies. Without a declared number, the notice `single_copy` applies.
 std::optional<HealthProblem> CheckDeclaredCopies(const NewTopic& wanted, const TopicInfo& topic,
                                                  const MetadataImage& image, const std::string& subject) {
-  if (DeclaredKind(wanted) == TopicKind::kOwnership) return std::nullopt;
+  if (DeclaredKind(wanted) == TopicKind::kOwnership || wanted.replication_factor == kDefaultReplicas)
+    return std::nullopt;
   int64_t fewest = wanted.replication_factor;
   image.ForEachPartition(topic.id, [&fewest](const PartitionId& /*id*/, const PartitionInfo& partition) {
     fewest = std::min<int64_t>(fewest, std::ssize(partition.replicas) - std::ssize(partition.removing_replicas));
@@ -142,7 +146,7 @@ void CheckDeclaredTopics(const ClusterMemberOptions& options, std::vector<std::s
     const int32_t replicas_max =
         topic.state_machines != nullptr ? metadata::kRaftReplicasMax : int32_t{limits::kReplicasMax};
     const bool is_kafka = topic.kind == TopicKind::kRecords;
-    if ((topic.replicas < 1 || topic.replicas > replicas_max) && !(is_kafka && topic.replicas == kDefaultReplicas)) {
+    if ((topic.replicas < 1 || topic.replicas > replicas_max) && topic.replicas != kDefaultReplicas) {
       refuse("replicas is ", topic.replicas, ", allowed are 1 to ", replicas_max);
     }
     if (const absl::string_view fault = FindServerFault(topic, is_worker, options.kafka.has_value()); !fault.empty())
@@ -158,8 +162,14 @@ void CheckDeclaredTopics(const ClusterMemberOptions& options, std::vector<std::s
   }
 }
 
-void CompleteKafkaTopics(std::vector<DeclaredTopic>* topics, NodeOptions* node) {
+size_t ListedMembersOf(const NodeOptions& node) {
+  return std::min(node.static_voters.size(), metadata::kUnnamedFactorMax);
+}
+
+void CompleteDeclaredTopics(std::vector<DeclaredTopic>* topics, NodeOptions* node) {
   for (DeclaredTopic& topic : *topics) {
+    if (topic.replicas == kDefaultReplicas && DeclaredKind(NewTopicOf(topic)) == TopicKind::kOwnership)
+      topic.replicas = 1;
     if (topic.kind != TopicKind::kRecords) continue;
     if (topic.replicas == kDefaultReplicas) topic.replicas = node->default_replication_factor;
     std::string& excluded = node->properties[config::kExcludedTopicsKey];
@@ -172,6 +182,7 @@ void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(
   raft_topics::PlaneOptions raft{.configure_host = std::move(configure_host)};
   member->features.push_back({std::string(metadata::kDeclaringFeature)});
   for (const DeclaredTopic& topic : topics) {
+    if (topic.replicas != kDefaultReplicas) member->topics_with_factor.insert(topic.name);
     const bool is_kafka = topic.kind == TopicKind::kRecords;
     member->features.push_back(
         {absl::StrCat(is_kafka ? metadata::kKafkaTopicFeaturePrefix : metadata::kTopicFeaturePrefix, topic.name)});
@@ -180,7 +191,8 @@ void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(
   if (!raft.topics.empty()) member->raft = raft_topics::Plane::Make(std::move(raft));
 }
 
-DeclaredTopics::DeclaredTopics(NodeId self, const std::vector<DeclaredTopic>& topics) : self_(self) {
+DeclaredTopics::DeclaredTopics(NodeId self, const std::vector<DeclaredTopic>& topics, size_t listed_members)
+    : self_(self), listed_members_(static_cast<int16_t>(listed_members)) {
   for (const DeclaredTopic& topic : topics) {
     wanted_.push_back(NewTopicOf(topic));
     unseen_.emplace(topic.name, absl::OkStatus());
@@ -219,6 +231,7 @@ bool DeclaredTopics::CreateMissing(Node& node, const raft_topics::Plane* plane, 
         if (!former->serves()) continue;
         NewTopic& again = returning.emplace_back(topic);
         again.partitions = former->partitions;
+        if (again.replication_factor == kDefaultReplicas) again.replication_factor = listed_members_;
         again.configs[std::string(metadata::kRaftFormerIdKey)] = former->id.ToString();
         continue;
       }
@@ -233,6 +246,12 @@ bool DeclaredTopics::CreateMissing(Node& node, const raft_topics::Plane* plane, 
       if (missing.empty() || records <= kDeclaredPartitionsMax) missing.push_back(topic);
     }
     if (missing.empty() && returning.empty()) return true;
+    // A controller of release 1.1 would give an application's topic one replica.
+    const bool may_be_old = node.image()->quorate_version() < kQuorateVersionSafeDefaults;
+    for (NewTopic& topic : missing) {
+      if (may_be_old && topic.replication_factor == kDefaultReplicas && DeclaredKind(topic) != TopicKind::kRecords)
+        topic.replication_factor = listed_members_;
+    }
     is_asking_ = true;
   }
   const auto answered = [self = shared_from_this()](const absl::StatusOr<std::vector<TopicResult>>& results) {

@@ -25,8 +25,11 @@ namespace quorate::node {
 // Adds a sentence for each declaration that can't be right.
 void CheckDeclaredTopics(const ClusterMemberOptions& options, std::vector<std::string>* problems);
 
-// Gives the Kafka topics their default number of replicas, and keeps `node` from auto-creating them.
-void CompleteKafkaTopics(std::vector<DeclaredTopic>* topics, NodeOptions* node);
+// The number of `members`, up to three: the replicas of a topic with data for which nobody names a factor.
+size_t ListedMembersOf(const NodeOptions& node);
+
+// Fills in the replicas that don't depend on the cluster, and keeps `node` from auto-creating the Kafka topics.
+void CompleteDeclaredTopics(std::vector<DeclaredTopic>* topics, NodeOptions* node);
 
 // Adds the declarations to the registration, and makes the plane of the topics with state machines.
 void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(QuorumHostOptions&)> configure_host,
@@ -34,7 +37,7 @@ void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(
 
 class DeclaredTopics : public std::enable_shared_from_this<DeclaredTopics> {
  public:
-  DeclaredTopics(NodeId self, const std::vector<DeclaredTopic>& topics);
+  DeclaredTopics(NodeId self, const std::vector<DeclaredTopic>& topics, size_t listed_members);
 
   // Asks for the topics that haven't been seen yet, unless a request is under way or has just been made. Returns false
   // once nothing is left to do. A topic that only `plane` remembers comes back under its id. `plane` may be null.
@@ -49,6 +52,7 @@ class DeclaredTopics : public std::enable_shared_from_this<DeclaredTopics> {
   void OnAnswer(const absl::StatusOr<std::vector<TopicResult>>& results);
 
   const NodeId self_;
+  const int16_t listed_members_;
   std::vector<NewTopic> wanted_;  // constant
   Mutex mutex_;
   std::map<std::string, absl::Status> unseen_ QUORATE_GUARDED_BY(mutex_);  // each with the last attempt's result

@@ -14,6 +14,7 @@
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "metadata/hosting.h"
+#include "node/declared_topics.h"
 #include "node/kafka_plane.h"
 #include "node/networks.h"
 #include "node/open_node.h"
@@ -58,12 +59,13 @@ RecordAccess::Parts PartsForRecords(const NodeForClients& node) {
     }
     NewTopic topic;
     topic.name = std::move(name);
-    if (node.dependencies->member != nullptr && node.options->default_replication_factor > 1) {
-      // The active controller may be a member without `kafka`, whose default is one replica.
-      topic.replication_factor = node.options->default_replication_factor;
+    topic.replication_factor = node.options->default_replication_factor;
+    if (node.dependencies->member != nullptr) {
       // The members register one by one. The producer repeats the call until its delivery timeout.
-      if (std::cmp_less(metadata::CountHosts(*node.image(), TopicKind::kRecords), topic.replication_factor) &&
-          topic.replication_factor <= std::ssize(node.options->static_voters)) {
+      const size_t listed = ListedMembersOf(*node.options);
+      const size_t needed = topic.replication_factor > 0 ? static_cast<size_t>(topic.replication_factor) : listed;
+      if (metadata::CountHosts(*node.image(), TopicKind::kRecords) < needed &&
+          needed <= node.options->static_voters.size()) {
         return std::move(done)(
             MakeError(Reason::kUnreachable, Outcome::kNotApplied, "some members haven't registered"));
       }

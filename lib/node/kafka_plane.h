@@ -59,6 +59,7 @@ class KafkaPlane final : public RecordPlane {
   void Detach() override { replicas_.reset(); }
 
   [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const override { return disk_report().DescribeDisks(); }
+  [[nodiscard]] DiskUse MeasureUse() const override { return disk_report().MeasureUse(); }
   [[nodiscard]] std::vector<HealthProblem> Problems() const override;
   void CollectMetrics(MetricsBuilder* out) const override;
   [[nodiscard]] absl::Duration WriteAge() const override { return journal_->WriteAge(); }

@@ -107,11 +107,7 @@ NodeOptions MemberNodeOptions(const ClusterMemberOptions& options, std::vector<V
   node.data_plane_drain = absl::Seconds(30);
   node.replace_absent_replicas_after = absl::Minutes(5);
   node.hosts_kafka_topics = options.kafka.has_value();
-  if (node.hosts_kafka_topics) {
-    const size_t instances = node.static_voters.size() + (node.is_controller ? 0 : 1);
-    node.default_replication_factor = static_cast<int16_t>(std::min<size_t>(instances, 3));
-    node.separate_client_callbacks = true;
-  }
+  node.separate_client_callbacks = node.hosts_kafka_topics;
   AddMemberListeners(options, &node);
   if (options.id == kNoNode) {
     // These two stand in, so that the other options are checked before the worker asks for its id.
@@ -169,20 +165,15 @@ absl::StatusOr<MemberPlan> PlanMember(ClusterMemberOptions options, NodeDependen
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrJoin(problems, "; "));
   }
   NodeOptions node = MemberNodeOptions(options, *std::move(members));
-  NodeOptions defaults;
-  defaults.default_replication_factor = node.default_replication_factor;
   const auto complete = [&] {
     absl::Status status = options.http == nullptr ? absl::OkStatus() : UseStatusServer(options.http, &node);
     if (options.configure != nullptr) options.configure(node);
     return status;
   };
   if (absl::Status bad = quorum::Guarded("the options", complete, Reason::kInvalidArgument); !bad.ok()) return bad;
-  config::ApplyProperties(std::move(defaults), &node);
+  config::ApplyProperties(NodeOptions(), &node);
   const bool wanted_kafka = std::exchange(node.hosts_kafka_topics, options.kafka.has_value());
-  // It follows `configure`, because with two replicas it would stop all writes at each restart.
-  if (node.hosts_kafka_topics && node.default_replication_factor >= 3)
-    node.properties.emplace("min.insync.replicas", "2");
-  CompleteKafkaTopics(&options.topics, &node);
+  CompleteDeclaredTopics(&options.topics, &node);
   if (absl::Status bad = SecureInstance(&node); !bad.ok()) return bad;
   if (absl::Status bad = ValidateNodeOptions(node); !bad.ok()) return bad;
   if (absl::Status bad = CheckBrokerIsReachable(node); !bad.ok()) return bad;

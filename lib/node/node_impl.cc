@@ -740,7 +740,10 @@ void NodeImpl::StopParts(absl::Duration grace) {
   if (dependencies_.member != nullptr && dependencies_.member->stop_calls) dependencies_.member->stop_calls();
   if (desk_ != nullptr) desk_->Stop();
   if (raft_ != nullptr) raft_->Disconnect();
-  if (broker_ != nullptr) broker_->Stop();
+  if (broker_ != nullptr) {
+    broker_->Stop();
+    broker_->Close();
+  }
   if (shards_ != nullptr) {
     shards_->Stop();
     shards_->EndTable();

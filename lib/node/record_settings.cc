@@ -15,6 +15,7 @@
 #include "config/option_fields.h"
 #include "config/topic_settings.h"
 #include "controller/configs.h"
+#include "metadata/min_isr.h"
 #include "metadata/version_gate.h"
 
 namespace quorate::node {
@@ -95,8 +96,8 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   if (image.quorate_version() >= kQuorateVersionElr) {
     // Use at least the min ISR that the controller uses. With a lower value, the high watermark could advance past the
     // log end of an eligible leader replica (ELR). Electing that replica would then lose committed records.
-    settings.min_insync_replicas =
-        std::max(now.min_insync_replicas, static_cast<int32_t>(controller::MinIsrOf(image, topic.id)));
+    const int32_t shared = metadata::MinIsrUnder(metadata::MinIsrSettingOf(image, topic.id), image, broker);
+    settings.min_insync_replicas = now.min_insync_replicas > 1 ? std::max(now.min_insync_replicas, shared) : shared;
   }
   settings.max_message_bytes = now.max_message_bytes;
   settings.max_decompressed_message_bytes = now.max_decompressed_message_bytes;

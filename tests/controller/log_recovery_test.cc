@@ -141,7 +141,7 @@ TEST_CASE("min.insync.replicas from the controller's properties file becomes the
   REQUIRE(c.Take(c.controller().Tick(c.ctx())).ok());
   CHECK(c.controller().NextDeadline() > c.now());
   const PartitionId plain = c.CreateOn("plain", {1, 2});
-  CHECK(MinIsrOf(*c.image(), c.id.topic) == 1);
+  CHECK(metadata::MinIsrSettingOf(*c.image(), c.id.topic) == 1);
   c.Stop({2});
   CHECK(c.At(plain).elr == Nodes({2}));
   CHECK_FALSE(c.Configure(metadata::ResourceOf(NodeId(1)), "min.insync.replicas", "1").ok());

@@ -39,7 +39,7 @@ struct Reassigning : Cluster {
     REQUIRE(response->partitions.at(0).status.ok());
   }
   void SetMinIsr(const char* value) {
-    REQUIRE(Set({metadata::ConfigResourceType::kTopic, "t"}, kMinIsrKey, value) == 0);
+    REQUIRE(Set({metadata::ConfigResourceType::kTopic, "t"}, metadata::kMinIsrKey, value) == 0);
   }
   [[nodiscard]] PartitionInfo now_is() const { return At(id); }
 

@@ -37,6 +37,22 @@ std::vector<http::DiskFacts> DiskReport::DescribeDisks() const {
   return disks;
 }
 
+// The journal chooses a new replica's directory, so the fullest one that it may choose counts.
+DiskUse DiskReport::MeasureUse() const {
+  DiskUse use;
+  std::optional<int64_t> least;
+  for (const journal::DirectoryState& state : journal_->Directories()) {
+    for (const journal::KnownPartition& known : state.partitions)
+      use.sizes[{TopicId(known.key.topic), known.key.partition}] = static_cast<int64_t>(known.bytes);
+    if (!state.status.ok() || state.is_cordoned) continue;
+    http::DiskFacts disk = DescribeDisk(state.path);
+    disk.reserve_bytes = static_cast<int64_t>(std::max(options_->broker.reserve_bytes, config::kReserveBytesMin));
+    least = std::min(least.value_or(INT64_MAX), RoomOn(disk));
+  }
+  use.room = least.value_or(0);
+  return use;
+}
+
 std::vector<kafka::LogDir> DiskReport::DescribeLogDirs(const MetadataImage& image) const {
   std::vector<kafka::LogDir> all;
   std::set<PartitionId> listed;

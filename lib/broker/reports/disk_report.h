@@ -10,6 +10,7 @@
 
 #include "broker/journal/journal.h"
 #include "cluster/health/cluster_facts.h"
+#include "cluster/reports/room_reporter.h"
 #include "cluster/server/handlers/backend.h"
 #include "quorate/file_system.h"
 #include "quorate/metadata.h"
@@ -28,6 +29,7 @@ class DiskReport {
   [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const;
   // Lists the replicas in each directory.
   [[nodiscard]] std::vector<kafka::LogDir> DescribeLogDirs(const MetadataImage& image) const;
+  [[nodiscard]] DiskUse MeasureUse() const;
 
  private:
   [[nodiscard]] http::DiskFacts DescribeDisk(const std::string& path) const;

@@ -68,11 +68,15 @@ class MoveProgress {
   Instant next_line_at_;
 };
 
+constexpr size_t kGrownReplicas = 3;  // no topic grows beyond this by itself
+
 struct MoveGoal {
   std::function<absl::Status(Layout*)> plan;
   // Whether a reassignment that is already in progress serves the same goal. The command waits for these reassignments
   // as well as for the ones that it starts.
   std::function<bool(const ReassignmentDescription&)> includes;
+  // Tells the controller that the moves only balance the load, so that the topics go on growing with the cluster.
+  bool keeps_factor = false;
 };
 
 struct ThrottledTopics {
@@ -188,7 +192,9 @@ class ReplicaMover {
     if (options_.throttle.has_value())
       status = SetThrottles(admin_, context_, placement_, targets_, *options_.throttle);
     if (IsAccessDenied(status)) return Fail(context_, status);
-    if (status.ok()) status = StartReassignments(admin_, new_targets_, true);
+    if (status.ok()) status = StartReassignments(admin_, new_targets_, !goal_.keeps_factor);
+    // Kafka before 4.1 can't be told.
+    if (goal_.keeps_factor && IsTooOld(status)) status = StartReassignments(admin_, new_targets_, true);
     // If the cluster is too old to support reassignments, no move has started. Fail without the hint on how to resume.
     if (IsTooOld(status)) return Fail(context_, status);
     if (status.ok() && !targets_.empty()) {
@@ -203,6 +209,20 @@ class ReplicaMover {
     if (status.ok()) return kExitOk;
     return Fail(context_, absl::StrCat("the moves are complete, but the throttles weren't cleared: ", status.message()),
                 "Run the same command again to clear them");
+  }
+
+  // Call it after Plan. Assigns one partition of each of these topics that needs no move to its present replicas. The
+  // controller then knows that the factor is meant, and neither adds replicas nor reports single copies.
+  absl::Status ConfirmFactor(std::set<std::string> topics) {
+    for (const auto& [name, target] : new_targets_) topics.erase(name.topic);
+    ReplicaAssignments present;
+    for (const Layout::Partition& partition : placement_.layout.partitions) {
+      if (partition.kind != TopicKind::kOwnership && topics.erase(partition.name.topic) > 0)
+        present.emplace(partition.name, partition.replicas);
+    }
+    if (options_.dry_run || present.empty()) return absl::OkStatus();
+    const absl::Status confirmed = StartReassignments(admin_, present, true);
+    return IsTooOld(confirmed) ? absl::OkStatus() : confirmed;
   }
 
   // Prints a line of human-readable output. With JSON output it prints nothing, so that stdout holds only the plan.
@@ -476,8 +496,8 @@ int Rebalance(const MoveArgs& args, AdminClient& admin, const Context& context) 
     PlanRebalance(layout);
     return absl::OkStatus();
   };
-  ReplicaMover mover({plan, [](const ReassignmentDescription&) { return true; }}, args.options, args.format, admin,
-                     context);
+  ReplicaMover mover({plan, [](const ReassignmentDescription&) { return true; }, /*keeps_factor=*/true}, args.options,
+                     args.format, admin, context);
   if (absl::Status status = mover.Plan(); !status.ok()) return Fail(context, status);
   for (const Layout::Broker& broker : mover.placement().layout.brokers) {
     if (broker.accepts) continue;
@@ -571,6 +591,9 @@ int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t facto
                       [&](const ReassignmentDescription& one) { return names.contains(one.partition.topic); }},
                      options, format, admin, context);
   if (absl::Status status = mover.Plan(); !status.ok()) return Fail(context, status);
+  if (factor < kGrownReplicas) {
+    if (absl::Status status = mover.ConfirmFactor(names); !status.ok()) return Fail(context, status);
+  }
   const int exit_code = mover.Run();
   if (exit_code != kExitOk || options.dry_run) return exit_code;
   // Deleting a topic also ends its moves, which looks like success. So check that the topics still exist.

@@ -22,6 +22,7 @@
 #include "cli/common/output.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
+#include "quorate/metadata.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -323,14 +324,19 @@ int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context)
       }  // otherwise, the topic was deleted after ListTopics returned it
     }
   }
-  if (args.filter.under_min_isr || args.filter.at_min_isr) {
+  PartitionFilter filter = args.filter;
+  if (filter.under_min_isr || filter.at_min_isr) {
     if (absl::Status hidden = RequireMinIsrVisible(shown, admin); !hidden.ok()) return FailTopic(args, context, hidden);
+    for (const FeatureDescription& feature : admin.DescribeFeatures().value_or(std::vector<FeatureDescription>())) {
+      if (feature.name == kQuorateVersionFeature)
+        filter.has_safe_defaults = feature.level >= kQuorateVersionSafeDefaults;
+    }
   }
   // An empty result of a filter would otherwise suggest that all partitions are healthy.
   if (args.topic.empty() && args.filter.partitions()) WarnOfHiddenTopics(context, admin, "partitions may be missing");
   std::sort(shown.begin(), shown.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   if (!shown.empty() || missing.empty() || args.if_exists) {
-    PrintTopics(*context.out, args.format, shown, args.filter, FindReassignments(shown, admin));
+    PrintTopics(*context.out, args.format, shown, filter, FindReassignments(shown, admin));
   }
   return CheckMissing(args, context, missing);
 }

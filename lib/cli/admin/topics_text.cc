@@ -18,6 +18,7 @@
 #include "cli/common/context.h"
 #include "cli/common/json_output.h"
 #include "quorate/limits.h"
+#include "quorate/metadata.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -158,7 +159,10 @@ bool PartitionFilter::Shows(const TopicDescription& topic, const PartitionDescri
   if (under_replicated && in_sync + adding < partition.replicas.size()) return true;
   if (unavailable && partition.leader == kNoNode) return true;
   if (!under_min_isr && !at_min_isr) return false;
-  size_t min_isr = 1;  // Kafka's default. The topic's settings list the key only if it was overridden.
+  // The topic's settings list the key only if somebody has set it.
+  const TopicKind kind = KindIn({topic.configs.begin(), topic.configs.end()});
+  const bool has_log = kind == TopicKind::kRecords || kind == TopicKind::kReplicated;
+  size_t min_isr = has_safe_defaults && has_log && partition.replicas.size() >= adding + 3 ? 2 : 1;
   const auto set = topic.configs.find("min.insync.replicas");
   if (set != topic.configs.end()) (void)absl::SimpleAtoi(set->second, &min_isr);
   return (under_min_isr && in_sync < min_isr) || (at_min_isr && in_sync == min_isr);

@@ -17,11 +17,13 @@ namespace quorate::cli {
 
 // Which partitions a description is limited to. With any of these set, Kafka leaves the topic lines out.
 struct PartitionFilter {
-  bool under_replicated = false;  // fewer in sync than replicas
-  bool unavailable = false;       // nobody leads
-  bool under_min_isr = false;     // too few in sync for acks=all
-  bool at_min_isr = false;        // one fewer, and it would be so
-  bool overrides = false;         // instead of partitions: topics whose settings aren't all defaults
+  bool under_replicated = false;   // fewer in sync than replicas
+  bool unavailable = false;        // nobody leads
+  bool under_min_isr = false;      // too few in sync for acks=all
+  bool at_min_isr = false;         // one fewer, and it would be so
+  bool overrides = false;          // instead of partitions: topics whose settings aren't all defaults
+  bool has_safe_defaults = false;  // not a filter: the cluster has reached kQuorateVersionSafeDefaults
+
   [[nodiscard]] int count() const { return under_replicated + unavailable + under_min_isr + at_min_isr + overrides; }
   [[nodiscard]] bool partitions() const { return count() > 0 && !overrides; }
   // `topic`: the partition's. `adding`: how many of its replicas a reassignment is adding; they aren't missing yet.

@@ -7,6 +7,7 @@
 #include "base/little_endian.h"
 #include "cluster/data_plane/messenger.h"
 #include "controller/partition_change.h"
+#include "metadata/min_isr.h"
 #include "metadata/shard_feature.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -198,8 +199,8 @@ void HostedShard::Complete(const std::vector<partition::Finished>& finished) {
       result = MakeError(
           Reason::kDeadlineExceeded, Outcome::kUnknown,
           absl::StrCat(topic(), "-", id_.partition, " is committed up to ", replica_->high_watermark().value(), " of ",
-                       one.offset.value(), ", with ", info_.isr.size(),
-                       " replica(s) in sync and min.insync.replicas=", min_isr_, DescribeSilence()));
+                       one.offset.value(), ", with ", info_.isr.size(), " replica(s) in sync and min.insync.replicas=",
+                       metadata::MinIsrFor(min_isr_, info_), DescribeSilence()));
     }
     context_->CallForShard(shared_from_this(), "a commit's completion",
                            [done = std::move(completions_.extract(one.token).mapped()), result]() mutable {
@@ -403,7 +404,8 @@ absl::Status HostedShard::CheckWritable() const {
                     .outcome = Outcome::kNotApplied,
                     .kafka_error = kafka_errors::kNotEnoughReplicas},
                    absl::StrCat(topic(), "-", id_.partition, " has ", info_.isr.size(),
-                                " replica(s) in sync, and min.insync.replicas is ", min_isr_, DescribeSilence()));
+                                " replica(s) in sync, and min.insync.replicas is ",
+                                metadata::MinIsrFor(min_isr_, info_), DescribeSilence()));
 }
 
 // Every report implies the appends before it, whichever of them comes first.
@@ -534,7 +536,7 @@ absl::Status HostedShard::Send(NodeId to, std::string message, absl::Duration ti
 // when the epoch began, and each member that stays must have acknowledged it since.
 std::optional<partition::IsrProposal> HostedShard::ConfirmRemoval() const {
   if (info_.removing_replicas.empty() || replica_->role() != partition::Replica::Role::kLeader ||
-      !controller::CompletesReassignment(info_, info_.isr, leader_, static_cast<size_t>(min_isr_))) {
+      !controller::CompletesReassignment(info_, info_.isr, leader_, min_isr_)) {
     return std::nullopt;
   }
   partition::IsrProposal proposal{{}, token_, info_.partition_epoch};

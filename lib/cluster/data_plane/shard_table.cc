@@ -7,9 +7,9 @@
 #include "base/problem_kinds.h"
 #include "base/recent_problems.h"
 #include "cluster/data_plane/guards.h"
-#include "controller/configs.h"
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
+#include "metadata/min_isr.h"
 #include "quorate/status.h"
 
 namespace quorate::shards {
@@ -148,7 +148,8 @@ void ShardTable::ReadTopic(const TopicId& id) {
   }
   ShardTopic now{std::string(image_->FindTopic(id)->name), kind,
                  absl::Milliseconds(metadata::LeaseMsIn(image_->TopicConfigs(id))),
-                 static_cast<int32_t>(controller::MinIsrOf(*image_, id)), image_->FindTopic(id)->partition_count};
+                 metadata::MinIsrUnder(metadata::MinIsrSettingOf(*image_, id), *image_, parts_.options.self),
+                 image_->FindTopic(id)->partition_count};
   std::shared_ptr<const ShardTopic>& known = topics_[id].settings;
   if (known != nullptr && *known == now) return;
   known = std::make_shared<const ShardTopic>(std::move(now));

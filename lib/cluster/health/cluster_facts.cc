@@ -12,6 +12,7 @@
 #include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "metadata/hosting.h"
+#include "metadata/min_isr.h"
 #include "metadata/placement_section.h"
 #include "metadata/waiting_partitions.h"
 #include "net/member_check.h"
@@ -363,17 +364,16 @@ PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr) {
   }
   const size_t replicas = partition.replicas.size() - partition.adding_replicas.size();
   if (partition.isr.size() >= replicas) return PartitionHealth::kOk;
-  return std::cmp_less(partition.isr.size(), min_isr) ? PartitionHealth::kUnderMinIsr
-                                                      : PartitionHealth::kUnderReplicated;
+  return std::cmp_less(partition.isr.size(), metadata::MinIsrFor(min_isr, partition))
+             ? PartitionHealth::kUnderMinIsr
+             : PartitionHealth::kUnderReplicated;
 }
 
 int32_t MinIsrOf(const MetadataImage& image, const TopicId& topic, int32_t fallback) {
   if (image.KindOf(topic) == TopicKind::kRaft) return kMajorityOfVoters;
-  for (const ConfigMap* configs : {&image.TopicConfigs(topic), &image.ClusterConfigs()}) {
-    const auto found = configs->find("min.insync.replicas");
-    if (int32_t value = 0; found != configs->end() && absl::SimpleAtoi(found->second, &value)) return value;
-  }
-  return fallback;
+  const bool is_set =
+      image.TopicConfigs(topic).contains(metadata::kMinIsrKey) || image.ClusterConfigs().contains(metadata::kMinIsrKey);
+  return is_set || fallback == metadata::kUnsetMinIsr ? metadata::MinIsrSettingOf(image, topic) : fallback;
 }
 
 PartitionFacts PartitionFacts::Of(const MetadataImage& image, int32_t fallback_min_isr) {

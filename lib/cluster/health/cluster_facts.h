@@ -32,7 +32,7 @@ inline constexpr int32_t kMajorityOfVoters = -1;
 enum class PartitionHealth : uint8_t { kOk, kUnderReplicated, kUnderMinIsr, kOffline };
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr);
 // Returns the topic's min.insync.replicas, or else the cluster-wide value, or else `fallback`. The caller takes
-// `fallback` from this node's configuration file.
+// `fallback` from this node's configuration file. It and the result are settings (metadata/min_isr.h).
 int32_t MinIsrOf(const MetadataImage& image, const TopicId& topic, int32_t fallback);
 
 struct PartitionFacts {

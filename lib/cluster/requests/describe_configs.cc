@@ -8,6 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "base/memory_budget.h"
 #include "config/group_settings.h"
+#include "config/option_fields.h"
+#include "metadata/hosting.h"
+#include "metadata/image_state.h"
+#include "metadata/min_isr.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
@@ -134,6 +138,42 @@ std::vector<ConfigState> OfAllBrokers(const std::vector<std::string>& keys, cons
   return configs;
 }
 
+// Replaces the table's default of a key whose real default depends on the cluster.
+void ShowDefault(absl::string_view key, absl::FunctionRef<int64_t()> value, std::vector<ConfigState>* configs) {
+  const auto config = std::ranges::find_if(*configs, [key](const ConfigState& one) { return one.key == key; });
+  if (config == configs->end() || config->synonyms.empty()) return;
+  config->synonyms.back().value = absl::StrCat(value());
+  if (config->source == config::Source::kDefault) config->value = config->synonyms.back().value;
+}
+
+// The partitions differ while the topic grows or is reassigned. The lowest minimum is the one that all of them keep.
+int32_t DefaultMinIsrOfTopic(const DescribeConfigsRequest::Resource& requested, const MetadataImage& image,
+                             TopicKind kind) {
+  size_t fewest = requested.as_if.has_value() ? requested.as_if_replicas : SIZE_MAX;
+  if (!requested.as_if.has_value()) {
+    const auto count = [&fewest](const metadata::PartitionState& partition) {
+      const size_t adding = partition.is_reassigning() ? partition.Unpack().adding_replicas.size() : 0;
+      fewest = std::min(fewest, partition.replica_count() - adding);
+    };
+    image.state().topics().ForEachState(image.FindTopic(requested.resource.name)->id, count);
+  }
+  return metadata::MinIsrFor(metadata::DefaultMinIsr(image.quorate_version(), kind), fewest);
+}
+
+// A broker shows what a new Kafka topic would get.
+void ShowDefaultsOfNewTopic(const MetadataImage& image, const config::Values& file, std::vector<ConfigState>* configs) {
+  constexpr absl::string_view kFactorKey = "default.replication.factor";
+  const auto unnamed = static_cast<int64_t>(
+      std::clamp<size_t>(metadata::CountHosts(image, TopicKind::kRecords), 1, metadata::kUnnamedFactorMax));
+  const int64_t named = config::BrokerNumber(file, kFactorKey);
+  const int32_t setting = metadata::DefaultMinIsr(image.quorate_version(), TopicKind::kRecords);
+  const int32_t min_isr = metadata::MinIsrFor(setting, static_cast<size_t>(named > 0 ? named : unnamed));
+  ShowDefault(
+      kFactorKey, [&] { return unnamed; }, configs);
+  ShowDefault(
+      metadata::kMinIsrKey, [&] { return min_isr; }, configs);
+}
+
 // Drops the parts of `config` that weren't requested, and weighs the rest.
 void TrimAndWeigh(const DescribeConfigsRequest& request, ConfigState* config, MessageWeight* weight) {
   if (!request.with_synonyms) config->synonyms.clear();
@@ -167,6 +207,8 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
       config::Layers layers = node;
       layers.topic = requested.as_if.has_value() ? &*requested.as_if : &image.TopicConfigs(name);
       to.configs = OfTopic(requested.keys, layers);
+      const auto min_isr = [&] { return DefaultMinIsrOfTopic(requested, image, KindIn(*layers.topic)); };
+      ShowDefault(metadata::kMinIsrKey, min_isr, &to.configs);
     } else if (requested.resource.type == ConfigResourceType::kGroup && name.empty()) {
       to.status = MakeKafkaError(kafka_errors::kInvalidRequest, "Group name must not be empty");
     } else if (requested.resource.type == ConfigResourceType::kGroup) {
@@ -179,6 +221,7 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
       to.configs = OfAllBrokers(requested.keys, *node.cluster);
     } else if (name == absl::StrCat(self.value())) {
       to.configs = OfBroker(requested.keys, node);
+      ShowDefaultsOfNewTopic(image, file, &to.configs);
     } else {
       int32_t id = 0;
       to.status = MakeKafkaError(

@@ -28,6 +28,7 @@ struct DescribeConfigsRequest {
     std::vector<std::string> keys = {};  // empty means all keys
     // Describes a topic as if it had these settings; the topic needn't exist yet. Only in-process callers can set this.
     std::optional<config::Values> as_if = {};
+    size_t as_if_replicas = 1;
   };
   std::vector<Resource> resources;
   // Only in-process callers can turn these off.

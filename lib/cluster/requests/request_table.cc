@@ -20,6 +20,7 @@ void AddQuorumChanges(RequestTable* table);
 void AddReassignments(RequestTable* table);
 void AddScramUsers(RequestTable* table);
 void AddReportGroups(RequestTable* table);
+void AddReportRoom(RequestTable* table);
 void AddSettleTerms(RequestTable* table);
 void AddUnregisterBroker(RequestTable* table);
 
@@ -44,6 +45,7 @@ const RequestTable& RequestTable::OfNode() {
     AddScramUsers(table);
     AddSettleTerms(table);
     AddReportGroups(table);
+    AddReportRoom(table);
     AddUnregisterBroker(table);
     return table;
   }();

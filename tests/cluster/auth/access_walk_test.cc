@@ -165,6 +165,7 @@ void WalkCluster(Walk& walk) {
   WALK(DescribeQuorum, 31, );
   WALK(SettleTerms, 31, );
   WALK(ReportGroups, 31, );
+  WALK(ReportRoom, 31, );
   WALK(ShardMessages, 31, );
   WALK(RaftReplicas, 31, );
   WALK(RaftReplicas, 31, q.action = wire::kDownloadBackup);

@@ -18,6 +18,7 @@
 #include "cluster/health/monitor/cluster_survey.h"
 #include "cluster/health/monitor/node_problems.h"
 #include "metadata/hosting.h"
+#include "metadata/min_isr.h"
 #include "metadata/records.h"
 #include "quorate/health.h"
 #include "quorate/status.h"
@@ -46,11 +47,13 @@ MovesUnderWay ListMovesUnderWay(AdminClient& admin) {
   return moving;
 }
 
-void AddTopicFacts(const TopicDescription& topic, const MovesUnderWay& moving, http::PartitionFacts* facts) {
-  int32_t min_isr = 1;
+void AddTopicFacts(const TopicDescription& topic, const MovesUnderWay& moving, int16_t level,
+                   http::PartitionFacts* facts) {
+  const TopicKind kind = KindIn({topic.configs.begin(), topic.configs.end()});
+  int32_t min_isr = metadata::DefaultMinIsr(level, kind);
   const auto set = topic.configs.find("min.insync.replicas");
   if (set != topic.configs.end() && !absl::SimpleAtoi(set->second, &min_isr)) min_isr = 1;
-  if (KindIn({topic.configs.begin(), topic.configs.end()}) == TopicKind::kRaft) min_isr = http::kMajorityOfVoters;
+  if (kind == TopicKind::kRaft) min_isr = http::kMajorityOfVoters;
   for (const PartitionDescription& partition : topic.partitions) {
     PartitionInfo info{.replicas = partition.replicas, .isr = partition.isr, .leader = partition.leader};
     info.leader_epoch = partition.leader_epoch;
@@ -148,13 +151,17 @@ std::vector<HealthProblem> SurveyCluster(AdminClient& admin, HealthSeverity leas
   facts.leader = quorum.status();
   if (quorum.ok()) facts.quorum = *std::move(quorum);
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
+  const absl::StatusOr<std::vector<FeatureDescription>> features = admin.DescribeFeatures();
   if (topics.ok()) {
+    int16_t level = 0;
+    for (const FeatureDescription& feature : features.value_or(std::vector<FeatureDescription>())) {
+      if (feature.name == kQuorateVersionFeature) level = feature.level;
+    }
     const auto moving = facts.leader.ok() ? ListMovesUnderWay(admin) : MovesUnderWay();
-    for (const TopicDescription& topic : *topics) AddTopicFacts(topic, moving, &facts.partitions);
+    for (const TopicDescription& topic : *topics) AddTopicFacts(topic, moving, level, &facts.partitions);
   } else if (facts.leader.ok()) {
     facts.reached = topics.status();
   }
-  const absl::StatusOr<std::vector<FeatureDescription>> features = admin.DescribeFeatures();
   facts.unconfirmed_recovery = features.ok() && std::ranges::count(*features, std::string(kUnconfirmedRecoveryFeature),
                                                                    &FeatureDescription::name) > 0;
   const bool is_quorate = features.ok() && std::ranges::count(*features, std::string(kQuorateVersionFeature),

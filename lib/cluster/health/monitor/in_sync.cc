@@ -8,6 +8,7 @@
 #include "base/problem_kinds.h"
 #include "cluster/health/cluster_facts.h"
 #include "cluster/sharded_state/plane_health.h"
+#include "metadata/min_isr.h"
 
 namespace quorate::node {
 namespace {
@@ -49,7 +50,7 @@ void CheckSpareReplicas(const MetadataImage& image, int32_t fallback_min_isr, st
 std::string LackOfSpare(const PartitionInfo& partition, int32_t min_isr) {
   if (partition.leader == kNoNode) return "no leader";
   const bool is_raft = min_isr == http::kMajorityOfVoters;
-  if (!is_raft && std::cmp_greater(partition.isr.size(), min_isr)) return "";
+  if (!is_raft && std::cmp_greater(partition.isr.size(), metadata::MinIsrFor(min_isr, partition))) return "";
   for (const NodeId replica : partition.replicas) {
     if (IsAwaited(partition, replica)) return absl::StrCat("no spare replica without broker ", replica.value());
   }

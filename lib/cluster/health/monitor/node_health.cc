@@ -15,6 +15,7 @@
 #include "cluster/health/monitor/member_parts.h"
 #include "config/keys.h"
 #include "config/option_fields.h"
+#include "metadata/min_isr.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
@@ -82,8 +83,17 @@ RollResult AskForMetadata(requests::Requests& requests, Instant deadline,
 
 }  // namespace
 
+NodeHealth::NodeHealth(const NodeOptions& options, const NodeDependencies& dependencies, Sources sources)
+    : options_(options),
+      dependencies_(dependencies),
+      sources_(std::move(sources)),
+      single_copies_(options.id, options.default_replication_factor,
+                     dependencies.member == nullptr ? SingleCopies::Names() : dependencies.member->topics_with_factor) {
+}
+
 int32_t NodeHealth::file_min_isr() const {
-  return static_cast<int32_t>(config::BrokerNumber(options_.properties, "min.insync.replicas"));
+  if (!options_.properties.contains(metadata::kMinIsrKey)) return metadata::kUnsetMinIsr;
+  return static_cast<int32_t>(config::BrokerNumber(options_.properties, metadata::kMinIsrKey));
 }
 
 // Raft groups elect their own leaders, and a caller that has once had the metadata finds them.
@@ -142,6 +152,7 @@ std::vector<HealthProblem> NodeHealth::ProblemsBesideServers() const {
 std::vector<HealthProblem> NodeHealth::Problems() const {
   std::vector<HealthProblem> problems = ProblemsBesideServers();
   AppendProblems(sources_.of_servers(), &problems);
+  if (sources_.node->status().running) AppendProblems(single_copies_.Problems(*sources_.node->image()), &problems);
   SortProblems(&problems);
   return problems;
 }

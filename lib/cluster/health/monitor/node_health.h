@@ -16,6 +16,7 @@
 #include "base/roll.h"
 #include "cluster/health/cluster_facts.h"
 #include "cluster/health/monitor/audience.h"
+#include "cluster/health/monitor/single_copies.h"
 #include "cluster/health/routes.h"
 #include "cluster/requests/requests.h"
 #include "cluster/sharded_state/plane_health.h"
@@ -40,8 +41,7 @@ class NodeHealth {
   };
 
   // `options` and `dependencies` must outlive it.
-  NodeHealth(const NodeOptions& options, const NodeDependencies& dependencies, Sources sources)
-      : options_(options), dependencies_(dependencies), sources_(std::move(sources)) {}
+  NodeHealth(const NodeOptions& options, const NodeDependencies& dependencies, Sources sources);
 
   void NoteStopped() { is_stopped_ = true; }
 
@@ -54,7 +54,7 @@ class NodeHealth {
 
   [[nodiscard]] std::vector<http::CertificateFacts> certificates() const { return sources_.certificates(); }
   [[nodiscard]] const raft_topics::PlaneHealth& plane() const { return plane_; }
-  [[nodiscard]] int32_t file_min_isr() const;  // min.insync.replicas in the node's configuration
+  [[nodiscard]] int32_t file_min_isr() const;  // min.insync.replicas in the node's configuration, or unset
 
  private:
   [[nodiscard]] std::vector<HealthProblem> ProblemsBesideServers() const;
@@ -65,6 +65,7 @@ class NodeHealth {
   const NodeDependencies& dependencies_;
   const Sources sources_;
   const raft_topics::PlaneHealth plane_{sources_.plane};
+  const SingleCopies single_copies_;
   const absl::Time started_at_ = dependencies_.clock->WallNow();
   std::atomic<bool> is_stopped_{false};
 };

@@ -44,7 +44,8 @@ controller::CreateTopicsRequest ToController(const CreateTopicsRequest& request)
 
 // Adds the effective configuration of the new topic (KIP-525). `own` holds the configs that the request set.
 void ShowConfigs(ConfigDescriber& describer, const ConfigMap& own, Result* result) {
-  const auto described = describer.Describe({{metadata::ConfigResourceType::kTopic, result->name}, {}, own});
+  const auto described = describer.Describe(
+      {{metadata::ConfigResourceType::kTopic, result->name}, {}, own, static_cast<size_t>(result->replication_factor)});
   result->topic_config_error_code = ErrorCodeOf(described.status);
   result->configs.emplace();
   for (const requests::ConfigState& config : described.configs) {

@@ -1,0 +1,82 @@
+#include "cluster/health/monitor/single_copies.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/problem_kinds.h"
+#include "controller/factor.h"
+#include "metadata/hosting.h"
+#include "metadata/image_state.h"
+#include "metadata/placement_section.h"
+
+namespace quorate::node {
+namespace {
+
+constexpr size_t kNamedTopicsMax = 10;
+
+// A partition that is getting further replicas has a problem of its own.
+bool HasSingleCopy(const MetadataImage& image, const TopicId& topic) {
+  bool found = false;
+  image.state().topics().ForEachState(
+      topic, [&](const metadata::PartitionState& partition) { found = found || partition.replica_count() == 1; });
+  return found;
+}
+
+bool HasSeveralHosts(const MetadataImage& image, TopicKind kind, absl::string_view topic) {
+  size_t hosts = 0;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    if (metadata::CanHost(broker, kind, topic)) ++hosts;
+    return hosts < 2;
+  });
+  return hosts > 1;
+}
+
+std::string SingleCopiesText(std::vector<absl::string_view> topics) {
+  const size_t count = topics.size();
+  topics.resize(std::min(count, kNamedTopicsMax));
+  return absl::StrCat(count == 1 ? "the topic " : "the topics ", absl::StrJoin(topics, ", "),
+                      count > topics.size() ? absl::StrCat(" and ", count - topics.size(), " more") : "",
+                      count == 1 ? " has" : " have", " only one copy");
+}
+
+}  // namespace
+
+std::vector<HealthProblem> SingleCopies::Problems(const MetadataImage& image) const {
+  // At a lower level, no factor that an operator sets could end the notice.
+  if (image.quorate_version() < kQuorateVersionSafeDefaults || image.broker_count() < 2) return {};
+  const MutexLock lock(mutex_);
+  if (!last_.has_value() || last_->first != image.digest()) last_.emplace(image.digest(), Find(image));
+  return last_->second;
+}
+
+std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const {
+  controller::ControllerConfig config;
+  config.default_replication_factor = default_factor_;
+  const BrokerInfo* const self = image.FindBroker(self_);
+  std::vector<absl::string_view> old;
+  std::vector<absl::string_view> growing;
+  image.ForEachTopic([&](const TopicInfo& topic) {
+    const metadata::FactorChoice choice = metadata::FactorChoiceOf(image, topic.id);
+    const TopicKind kind = image.KindOf(topic.id);
+    if (choice == metadata::FactorChoice::kOperator || kind == TopicKind::kOwnership ||
+        controller::IsInternal(topic.name) || !HasSingleCopy(image, topic.id)) {
+      return true;
+    }
+    if (choice == metadata::FactorChoice::kCluster) {
+      if (controller::ReplicasWanted(config, image, topic) > 1) growing.push_back(topic.name);
+      return true;
+    }
+    // Only the hosts of an application's topic know whether its declaration names the replicas.
+    if (kind != TopicKind::kRecords && (self == nullptr || !metadata::CanHost(*self, kind, topic.name))) return true;
+    const bool is_named = declared_.contains(topic.name) || controller::NamedDefaultFactor(config, image, kind) == 1;
+    if (!is_named && HasSeveralHosts(image, kind, topic.name)) old.push_back(topic.name);
+    return true;
+  });
+  std::vector<HealthProblem> problems;
+  if (!old.empty()) problems.push_back(MakeProblem("single_copy", SingleCopiesText(old)));
+  if (!growing.empty()) problems.push_back(MakeProblem("single_copy/growing", SingleCopiesText(growing) + " so far"));
+  return problems;
+}
+
+}  // namespace quorate::node
