@@ -147,14 +147,14 @@ struct Verification {
 
 struct Write {
   uint64_t token = 0;
-  int16_t acks = -1;  // with acks 0 or 1, the write doesn't wait for followers
+  int16_t acks = -1;  // with acks 0 or 1, the write is also taken below min.insync.replicas
   Instant deadline = Instant::Infinite();
   // The error from validating the batch. The producer gets this error only if this replica is the leader (K-P8).
   wire::ErrorCode refused = wire::kNone;
   int64_t wall_ms = 0;  // the wall-clock time, used to expire idle producers
-  // `deadline` comes from the client's timeout, which is meant to limit the wait for followers. Some writes wait only
-  // for the local disk, for example with acks=1. Such a write times out at `flush_deadline` or `deadline`, whichever is
-  // later.
+  // `deadline` comes from the client's timeout, which is meant to limit the wait for followers. A client with acks=1
+  // expects no such wait, and a leader that is alone in the ISR has none. Such a write times out at `flush_deadline` or
+  // `deadline`, whichever is later.
   Instant flush_deadline = {};
   // True if this broker may have refused an earlier batch of the same producer a moment ago. That refusal can make
   // this batch look out of order. The producer then gets a retriable error, not OUT_OF_ORDER_SEQUENCE_NUMBER (K-I5).

@@ -162,7 +162,8 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
     return {.error = wire::kNotLeaderOrFollower};
   }
   if (write.acks == -1 && !HasMinIsr()) return {.error = refusal_.Remember(now, wire::kNotEnoughReplicas)};
-  if (write.acks == -1 && IsCutOff(now)) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
+  if (write.acks != 0 && HasMinIsr() && IsCutOff(now))
+    return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
   if (DoesOwnDiskHang(now)) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
   if (write.refused == wire::kKafkaStorageError || write.refused == wire::kNotEnoughReplicas) {
     return {.error = refusal_.Remember(now, write.refused)};
@@ -214,22 +215,19 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   }
   if (write.acks != 0) {
     WaitingWrites& waiting = write.acks == -1 ? committed_writes_ : durable_writes_;
-    const bool is_local = write.acks == 1 || assignment_.isr.size() == 1;
-    const Instant deadline = is_local ? std::max(write.deadline, write.flush_deadline) : write.deadline;
+    const bool ignores_timeout = write.acks == 1 || assignment_.isr.size() == 1;
+    const Instant deadline = ignores_timeout ? std::max(write.deadline, write.flush_deadline) : write.deadline;
     waiting.Add(write.token, end, admission.base, deadline);
     if (!admission.append) {
       committed_writes_.Reach(log_.high_watermark(), &out->finished);
-      durable_writes_.Reach(log_.durable(), &out->finished);
+      AnswerDurableWrites(now, out);
       OnTime(now, out);
     }
   }
   return admission;
 }
 
-void Leading::OnDurable(Instant now, Effects* out) {
-  durable_writes_.Reach(log_.durable(), &out->finished);
-  AdvanceWatermark(now, out);
-}
+void Leading::OnDurable(Instant now, Effects* out) { AdvanceWatermark(now, out); }
 
 void Leading::OnEpochDurable(Instant now, int32_t epoch, Effects* out) {
   if (epoch != assignment_.leader_epoch) return;
@@ -252,8 +250,22 @@ bool Leading::CountsForWatermark(const Follower& follower, Instant now) const {
   return !follower.just_left && IsJoining(follower, now);
 }
 
+// The controller moves a leadership without asking the leader, so a write with acks=1 waits for every replica that
+// could succeed it. Below min.insync.replicas it waits only for joining followers, which must catch up with it.
+void Leading::AnswerDurableWrites(Instant now, Effects* out) {
+  if (durable_writes_.size() == 0) return;
+  Offset stored = log_.durable();
+  for (const Follower& follower : followers_.all()) {
+    const bool is_awaited = HasMinIsr() || !Contains(assignment_.isr, follower.id);
+    if (is_awaited && CountsForWatermark(follower, now)) stored = std::min(stored, follower.end);
+  }
+  answered_end_ = std::max(answered_end_, stored);
+  durable_writes_.Reach(AcknowledgedEnd(), &out->finished);
+}
+
 void Leading::AdvanceWatermark(Instant now, Effects* out) {
   TrackRound(now);
+  AnswerDurableWrites(now, out);
   if (!HasMinIsr()) return;
   Offset everywhere = log_.durable();
   for (const Follower& follower : followers_.all()) {
@@ -299,7 +311,7 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   }
   // Restart the round's timeout when a lagging ISR member makes progress, unless a producer is waiting.
   const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
-  if (gains && committed_writes_.size() == 0 && Contains(assignment_.isr, fetch.replica)) {
+  if (gains && !HasWaitingProducer() && Contains(assignment_.isr, fetch.replica)) {
     round_->waited = absl::ZeroDuration();
   }
   if (options_.stalls != nullptr && follower->end != kNoOffset && fetch.from > follower->end) {
@@ -313,7 +325,7 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
     if (fetch.from >= log_.high_watermark()) return;
     followers_.MarkBehind(fetch.replica);  // the follower lacks committed records, and must not be elected
     out->isr = true;
-  } else if (IsJoining(*follower, now) && follower->end >= log_.high_watermark()) {
+  } else if (IsJoining(*follower, now) && follower->end >= AcknowledgedEnd()) {
     out->isr = true;
   }
 }
@@ -382,7 +394,7 @@ std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
       wanted.push_back({id, kNoBrokerEpoch});  // the leader itself
     } else if (Contains(assignment_.isr, id)) {
       if (follower->IsCaughtUp(log_.end(), now, options_.lag_time_max)) wanted.push_back({id, follower->epoch});
-    } else if (IsJoining(*follower, now) && follower->end >= log_.high_watermark()) {
+    } else if (IsJoining(*follower, now) && follower->end >= AcknowledgedEnd()) {
       if (shrinks) continue;
       wanted.push_back({id, follower->epoch});
       added.push_back(id);
@@ -579,7 +591,11 @@ void Leading::TrackRound(Instant now) {
 
 void Leading::CheckRound(Instant now, Effects* out) {
   if (!round_.has_value() || now < round_->next_check) return;
-  if (IsCutOff(now)) committed_writes_.FailAll(refusal_.Remember(now, wire::kNotLeaderOrFollower), &out->finished);
+  if (IsCutOff(now)) {
+    const wire::ErrorCode error = refusal_.Remember(now, wire::kNotLeaderOrFollower);
+    committed_writes_.FailAll(error, &out->finished);
+    if (HasMinIsr()) durable_writes_.FailAll(error, &out->finished);
+  }
   if (round_->others_done) round_->waited += round_->check_interval;
   const absl::Duration timeout = timeout_.Get(now, options_.silence);
   const RoundProgress progress = ProgressOfRound(now);
@@ -599,7 +615,7 @@ void Leading::CheckRound(Instant now, Effects* out) {
   }
   // Give a lagging follower the longest timeout if no producer is waiting. The follower is then only working through a
   // backlog.
-  const absl::Duration allowed = committed_writes_.size() > 0 ? timeout : options_.silence.max;
+  const absl::Duration allowed = HasWaitingProducer() ? timeout : options_.silence.max;
   for (const Follower& follower : followers_.all()) {
     if (!MayStall(follower, now, progress)) continue;
     // A follower that hasn't fetched yet gets twice the time, because it must learn of this leader and open its log.

@@ -5,7 +5,8 @@
 //
 // Followers may fetch all records up to the log end, even those that aren't on the leader's disk yet. But the high
 // watermark passes a record only when all in-sync replicas, including the leader, have it on disk. So consumers see
-// only durable records (K-R24).
+// only durable records (K-R24). A write with acks=1 waits for the in-sync replicas too, unless they are fewer than
+// min.insync.replicas.
 //
 // A broker that restarts must not go on leading in the same leader epoch. A crash may lose records that the leader had
 // already sent to followers. If the restarted leader wrote new records with the same offsets and epoch, followers
@@ -21,6 +22,7 @@
 #ifndef QUORATE_CLUSTER_PARTITION_LEADING_H_
 #define QUORATE_CLUSTER_PARTITION_LEADING_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -112,6 +114,10 @@ class Leading {
   [[nodiscard]] Producers::Verdict CheckProducer(const BatchInfo& batch, const Write& write) const;
   [[nodiscard]] Offset FollowerLimit() const;
   [[nodiscard]] bool CountsForWatermark(const Follower& follower, Instant now) const;
+  void AnswerDurableWrites(Instant now, Effects* out);
+  // A follower joins the ISR only with all records below this offset.
+  [[nodiscard]] Offset AcknowledgedEnd() const { return std::max(log_.high_watermark(), answered_end_); }
+  [[nodiscard]] bool HasWaitingProducer() const { return committed_writes_.size() + durable_writes_.size() > 0; }
   [[nodiscard]] bool MayJoinIsr(const Follower& follower) const;
   [[nodiscard]] bool IsJoining(const Follower& follower, Instant now) const;
   [[nodiscard]] std::vector<IsrMember> WantedIsr(Instant now) const;
@@ -150,6 +156,7 @@ class Leading {
   WaitingWrites committed_writes_;  // acks=all
   WaitingWrites durable_writes_;    // acks=1
   WaitingWrites deletions_;
+  Offset answered_end_;  // of the writes with acks=1; above the high watermark only after too small an ISR
 
   std::optional<Round> round_;
   Offset last_round_end_;

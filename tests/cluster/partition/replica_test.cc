@@ -57,6 +57,60 @@ TEST_CASE("a replica doesn't lead in an old epoch if its log has a later epoch",
   CHECK(lone.replica.role() == Replica::Role::kLeader);
 }
 
+// A leader that has one write with acks=1 on its own disk, and a follower that lacks it.
+struct AcksOne : Lone {
+  explicit AcksOne(ReplicaList isr) {
+    replica.SetMinInsyncReplicas(Instant(), 2, &effects);
+    replica.OnOpened(Instant(), LogOf(0, {}), &effects);
+    SetIsr(std::move(isr));
+    replica.OnEpochDurable(Instant(), 0, &effects);
+    Write();
+  }
+  void SetIsr(ReplicaList isr) {
+    info.isr = std::move(isr);
+    ++info.partition_epoch;
+    replica.OnAssignment(Instant(), info, {{kOther, BrokerEpoch(1), true}}, &effects);
+  }
+  void Write() {
+    const auto token = static_cast<uint64_t>(replica.end().value() + 1);
+    REQUIRE(replica.Append(Instant(), Batch(0, 1), {.token = token, .acks = 1}, &effects).append);
+    replica.OnDurable(Instant(), replica.end(), &effects);
+  }
+  void Fetch(int64_t from) {
+    replica.OnFollowerFetch(Instant(), {kOther, BrokerEpoch(1), Offset(from), Offset(0), 0, from > 0 ? 0 : -1},
+                            &effects);
+  }
+
+  PartitionInfo info = Led(kSelf, 0);
+};
+
+TEST_CASE("acks=1 is answered once every possible successor has the record", "[replica]") {
+  AcksOne leader({kSelf, kOther});
+  leader.Fetch(0);
+  REQUIRE(leader.effects.finished.empty());
+  wire::ErrorCode expected = wire::kNone;
+  SECTION("the follower stores it") { leader.Fetch(1); }
+  SECTION("the ISR falls below its minimum") { leader.SetIsr({kSelf}); }
+  SECTION("the follower takes over without it") {
+    leader.replica.OnAssignment(Instant(), Led(kOther, 5), {}, &leader.effects);
+    expected = wire::kNotLeaderOrFollower;
+  }
+  CHECK(leader.effects.finished == std::vector<Finished>{{1, expected, Offset(0)}});
+}
+
+TEST_CASE("a follower rejoins only with the acks=1 records that the leader has answered alone", "[replica]") {
+  AcksOne leader({kSelf});
+  leader.Fetch(0);
+  leader.Write();
+  REQUIRE(leader.effects.finished.size() == 2);
+  leader.Fetch(1);  // caught up as of its last fetch, and beyond the high watermark
+  CHECK_FALSE(leader.replica.ProposeIsr(Instant(), &leader.effects).has_value());
+  leader.Write();
+  CHECK(leader.effects.finished.size() == 2);  // or a busy leader would outrun the follower
+  leader.Fetch(2);
+  CHECK(leader.replica.ProposeIsr(Instant(), &leader.effects).has_value());
+}
+
 TEST_CASE("a follower doesn't keep its old log start offset after a reset", "[replica]") {
   Lone lone;
   lone.replica.OnOpened(Instant(), LogOf(100, {{0, Offset(0)}}), &lone.effects);
