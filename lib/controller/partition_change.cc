@@ -91,13 +91,22 @@ ReplicaList InDoubt(const PartitionInfo& current, const PartitionTarget& target,
   return doubted;
 }
 
+// A sole replica without a place may run on an empty directory, which only its report shows (unclean_recovery.h).
+bool AwaitsSoleReport(const PartitionInfo& current, const ReplicaList& isr, const PartitionTarget& target,
+                      const PartitionRules& rules) {
+  return rules.level >= kQuorateVersionSafeDefaults && current.replicas.size() == 1 && isr.empty() &&
+         target.mode != ElectionMode::kRecovery;
+}
+
 // unclean.leader.election.enable would elect whichever replica starts first, so it waits while logs are compared: after
-// a quorum recovery, and while a running replica is in doubt.
+// a quorum recovery, and while a running replica is in doubt. It also waits for a first report, which says to which
+// offset the groups must return (lossy_elections.h).
 ElectionMode ModeInForce(const PartitionInfo& current, const PartitionTarget& target, const ReplicaList& doubted,
                          Acceptable acceptable, const PartitionRules& rules) {
   if (target.mode != ElectionMode::kUnclean || target.by_operator) return target.mode;
-  const bool waits =
-      AwaitsFirstLeader(current, rules.recovery_epoch) || std::any_of(doubted.begin(), doubted.end(), acceptable);
+  const bool waits = AwaitsFirstLeader(current, rules.recovery_epoch) ||
+                     std::any_of(doubted.begin(), doubted.end(), acceptable) ||
+                     (UncleanElectionNeedsReport(rules) && target.best_log == kNoNode);
   return waits ? ElectionMode::kOnline : target.mode;
 }
 
@@ -152,7 +161,8 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   std::erase(isr, target.distrusted);
   std::erase(elr, target.distrusted);
   LeaderRecoveryState recovery = target.recovery.value_or(current.recovery);
-  const ReplicaList doubted = InDoubt(current, target, rules);
+  const ReplicaList doubted =
+      AwaitsSoleReport(current, isr, target, rules) ? current.replicas : InDoubt(current, target, rules);
   const auto is_doubted = [&](NodeId replica) { return IsAmong(doubted, replica); };
   const auto is_trusted = [&](NodeId replica) { return acceptable(replica) && !is_doubted(replica); };
   const ElectionMode mode = ModeInForce(current, target, doubted, acceptable, rules);

@@ -63,6 +63,11 @@ struct PartitionRules {
 PartitionRules RulesOf(Placer& placer, const TopicId& topic);
 PartitionRules RulesOf(Draft& draft, const TopicId& topic);
 
+// Whether unclean.leader.election.enable elects only a replica that has reported its log.
+inline bool UncleanElectionNeedsReport(const PartitionRules& rules) {
+  return rules.level >= kQuorateVersionSafeDefaults && rules.kind == TopicKind::kRecords;
+}
+
 // The record that takes the partition from `current` to `target`; nullopt if it is there already.
 std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const PartitionId& id, const PartitionInfo& current,
                                                                     const PartitionTarget& target,

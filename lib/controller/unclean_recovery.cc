@@ -9,6 +9,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "controller/partition_change.h"
+#include "controller/recovery.h"
 #include "controller/refusals.h"
 #include "controller/registry.h"
 #include "metadata/partition_set.h"
@@ -73,6 +74,22 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
   if (!better.empty())
     return absl::StrCat("the election waits for these fenced brokers, which have a better log: ", JoinBrokers(better));
   return {};
+}
+
+// Called if the best log is empty. The last member of the ISR had all records, and it may be any of the replicas. So
+// the partition was never used only if each of them still has its directory. Returns those that can't vouch for that.
+ReplicaList WithoutProofOfNoUse(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
+                                const PartitionInfo& partition) {
+  ReplicaList unproven;
+  if (AwaitsImport(partition)) return unproven;
+  for (const NodeId replica : partition.replicas) {
+    const LogReports::Report* report = reports.FindReport(image, id, partition, replica);
+    if (report == nullptr || report->doubt == LogDoubt::kLost) unproven.push_back(replica);
+  }
+  // With a quorum recovery, the operator has chosen to go on from the directories that have survived.
+  const bool has_survivor = unproven.size() < partition.replicas.size();
+  if (has_survivor && AwaitsFirstLeader(partition, metadata::LastRecovery(image).leader_epoch)) unproven.clear();
+  return unproven;
 }
 
 // Returns why the report costs the replica its place in the ISR or the ELR, or an empty string if it doesn't.
@@ -219,15 +236,23 @@ Verdict Judge(const MetadataImage& image, const LogReports& reports, const Parti
   const NodeId best = reports.BestActive(image, id, partition);
   if (std::string obstacle = RecoveryObstacle(image, reports, id, partition, best); !obstacle.empty())
     return {std::nullopt, std::move(obstacle)};
+  const ReplicaLog& log = *reports.Find(image, id, partition, best);
+  if (log.end == 0 && mode != ElectionMode::kUnclean) {
+    if (const ReplicaList unproven = WithoutProofOfNoUse(image, reports, id, partition); !unproven.empty()) {
+      return {std::nullopt, absl::StrCat("no replica has a record; the election waits for the former directories of "
+                                         "these brokers: ",
+                                         JoinBrokers(unproven), "; if they are lost, run an unclean election")};
+    }
+  }
   return {PartitionTarget{partition.isr, ElectionMode::kRecovery, std::nullopt, kNoNode, best},
-          DescribeWinner("no replica can prove that it is complete", best, *reports.Find(image, id, partition, best))};
+          DescribeWinner("no replica can prove that it is complete", best, log)};
 }
 
 // Handles a replica on `broker` whose directory has failed. The replica may have lost records, so it leaves the ISR and
 // the list of eligible leader replicas (ELR). But if it is the partition's only replica, it stays in the ISR, because
 // no other copy exists.
 //
-// An application's replica that `resigns` is still running. If it is the only one, it leads again by a lossy election.
+// An application's replica that `resigns` is still running. If it is the only one, it needs a lossy election.
 std::optional<metadata::PartitionChangeRecord> TakeOffline(Draft& draft, const LogReports& reports,
                                                            const PartitionId& id, const PartitionInfo& partition,
                                                            NodeId broker, ElectionMode mode, bool resigns) {
@@ -387,12 +412,14 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
       const bool is_new =
           reports.Add(*image.FindBroker(request.broker), reported, now, EarlierEpochsOf(request, reported));
       Verdict verdict = Judge(image, reports, id, *current, target.mode, now);
-      if (!verdict.target.has_value()) {
+      if (verdict.target.has_value()) {
+        if (!verdict.cause.empty()) recovered.Add(image, id, verdict.cause);
+        target = *std::move(verdict.target);
+      } else {
         if (is_new) offline.Add(image, id, verdict.cause);
-        continue;
+        if (target.mode != ElectionMode::kUnclean || !UncleanElectionNeedsReport(RulesOf(draft, id.topic))) continue;
+        target.best_log = reports.BestActive(image, id, *current);
       }
-      if (!verdict.cause.empty()) recovered.Add(image, id, verdict.cause);
-      target = *std::move(verdict.target);
     } else {
       continue;
     }

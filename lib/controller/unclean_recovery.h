@@ -4,7 +4,8 @@
 // registered broker with a replica must report where its log ends. A report becomes invalid when its broker registers
 // again. The replica with the best log wins the election. The best log is the one whose last record has the highest
 // leader epoch. If several logs end in that epoch, the longest of them is the best. Length alone isn't enough, because
-// a deposed leader may have a long log that ends in uncommitted records.
+// a deposed leader may have a long log that ends in uncommitted records. An empty log wins only if the reports prove
+// that the partition was never used, because the disk with the records may only be unmounted.
 //
 // The reports also settle doubts about members of the ISR or the ELR (metadata/log_doubt.h). Each member once had all
 // committed records, so the better of two members' logs is complete unless both disks have failed. An application's

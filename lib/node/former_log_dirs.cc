@@ -81,8 +81,7 @@ absl::StatusOr<std::vector<journal::Proof>> CheckFormerLogDirs(const LogDirs::Di
       common.log_sink->Write(LogLevel::kWarning, "node",
                              absl::StrCat("event=directory_given_up path=", QuotedText(path),
                                           " cause=", QuotedText(state.status().message()),
-                                          " effect=\"any replicas in it are copied again; a sole one ",
-                                          gone.has_left ? "stays offline" : "begins empty", "\""));
+                                          " effect=\"any replicas in it are copied again; a sole one stays offline\""));
     } else if (const std::vector<journal::KnownPartition>& logs = state->partitions; logs.empty()) {
       emptied.push_back(state->proof);
     } else {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -94,7 +95,9 @@ absl::Status KafkaPlane::Open() {
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
   const std::string& home = given_.options->metadata_dir();
-  lost_ = std::make_shared<LostReplicas>(given_.files, home, records->is_blank, *journal_);
+  std::set<std::string> ids;
+  for (const LogDirs::Directory& directory : directories_) ids.insert(directory.id.ToString());
+  lost_ = std::make_shared<LostReplicas>(given_.files, home, records->is_blank, *journal_, ids);
   lost_metadata_ = std::make_unique<LostMetadata>(given_.files, home,
                                                   HasUnusedMetadataLog(*given_.options, given_.files), *journal_);
   broker::FormerDirectories former{.emptied = std::move(records->emptied)};
@@ -185,19 +188,20 @@ void KafkaPlane::AddToRegistration(broker::LifecycleOptions* registration) const
 }
 
 std::shared_ptr<LogReporter> KafkaPlane::MakeLogReporter(Executor* executor) {
-  JournalLogs::LossOf loss_of;
-  if (lost_->holds_any()) {
-    controller::ControllerConfig own;
-    own.unclean_leader_election_enable = given_.options->unclean_leader_election;
-    loss_of = [lost = lost_, requests = given_.requests, own](const PartitionId& id, const PartitionInfo& partition) {
-      const MetadataImagePtr image = requests->Image();
-      if (!lost->Holds(*image, id, partition)) return JournalLogs::Loss::kNone;
-      // The controller's own unclean elections wait for this report.
-      return controller::UncleanElections(own, *image).ModeOf(id.topic) == controller::ElectionMode::kUnclean
-                 ? JournalLogs::Loss::kAccepted
-                 : JournalLogs::Loss::kUnaccepted;
-    };
-  }
+  controller::ControllerConfig own;
+  own.unclean_leader_election_enable = given_.options->unclean_leader_election;
+  auto loss_of = [lost = lost_, requests = given_.requests, own, self = given_.options->id](
+                     const PartitionId& id, const PartitionInfo& partition) {
+    using enum JournalLogs::Loss;
+    const MetadataImagePtr image = requests->Image();
+    const bool has_place = metadata::HasClaim(partition, self);  // LogDoubts judges those
+    if (!lost->Holds(*image, id, partition))
+      return !has_place && lost->IsEmptied(*image, id, partition) ? kSuspected : kNone;
+    // The controller's own unclean elections wait for this report.
+    if (controller::UncleanElections(own, *image).ModeOf(id.topic) != controller::ElectionMode::kUnclean)
+      return kUnaccepted;
+    return has_place ? kAccepted : kNone;
+  };
   auto logs = std::make_shared<JournalLogs>(journal_.get(), doubts_, std::move(loss_of), executor);
   auto reporter =
       std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, given_.requests, std::move(logs));

@@ -13,6 +13,7 @@
 #include "base/problem_kinds.h"
 #include "broker/journal/file_names.h"
 #include "broker/journal/placement_file.h"
+#include "controller/election.h"
 #include "controller/recovery.h"
 #include "metadata/image_state.h"
 #include "metadata/log_doubt.h"
@@ -64,11 +65,11 @@ bool HasHadLossyElection(const MetadataImage& image, const PartitionInfo& partit
 absl::Status SuspectReplicasOf(const GivenUpDirectory& directory, FileSystem* files, const std::string& metadata_path) {
   const std::optional<journal::Placement> placement =
       directory.was_only_one ? std::nullopt : journal::ReadPlacement(files, metadata_path);
+  std::string lines = absl::StrCat("?gone ", directory.id, "\n");
   if (!placement.has_value()) {
-    return AddLines(files, metadata_path,
-                    absl::StrCat(kAllSuspectLine, "\n", directory.has_left ? absl::StrCat(kAllHeldLine, "\n") : ""));
+    absl::StrAppend(&lines, kAllSuspectLine, "\n", directory.has_left ? absl::StrCat(kAllHeldLine, "\n") : "");
+    return AddLines(files, metadata_path, lines);
   }
-  std::string lines;
   for (const auto& [key, partition] : placement->partitions) {
     if (partition.directory.ToString() != directory.id) continue;
     absl::StrAppend(&lines, SuspectLine(key), "\n");
@@ -81,29 +82,57 @@ absl::Status SuspectAllReplicas(FileSystem* files, const std::string& metadata_p
   return AddLines(files, metadata_path, absl::StrCat(kAllSuspectLine, "\n"));
 }
 
-LostReplicas::LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank, const journal::Journal& journal)
+LostReplicas::LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank, const journal::Journal& journal,
+                           const std::set<std::string>& directories)
     : files_(files),
       metadata_path_(std::move(metadata_path)),
       is_blank_(is_blank),
       listed_(ReadLostReplicas(files_, metadata_path_)) {
+  std::set<std::string> gone;
+  has_suspects_ = is_blank_;
   for (const absl::string_view line : absl::StrSplit(listed_, '\n')) {
     holds_all_ = holds_all_ || line == kAllHeldLine;
     const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');
-    if (words.size() < 3 || words[0] != "?held") continue;
+    has_suspects_ = has_suspects_ || words[0] == "?";
+    if (words.size() == 2 && words[0] == "?gone") gone.emplace(words[1]);
+    if (words.size() == 2 && words[0] == "?awaited") awaited_.emplace(words[1]);
+    if (words.size() < 3 || (words[0] != "?held" && words[0] != "?emptied")) continue;
     PartitionId id{TopicId(Uuid::Parse(words[1]).value_or(Uuid())), 0};
     int32_t epoch = kUnjudged;
     if (!absl::SimpleAtoi(words[2], &id.partition) || (words.size() > 3 && !absl::SimpleAtoi(words[3], &epoch)))
       continue;
-    held_[id] = std::max(held_[id], epoch);
+    int32_t& noted = (words[0] == "?held" ? held_ : emptied_)[id];
+    noted = std::max(noted, epoch);
   }
-  if (held_.empty() && !holds_all_) return;
+  NoteReturnedDirectories(directories);
+  // A directory that has only stood in for an awaited one never had the records.
+  if (awaited_.empty()) awaited_ = std::move(gone);
+  if (held_.empty() && emptied_.empty() && !holds_all_) return;
   for (const journal::KnownPartition& log : journal.Partitions()) {
     if (log.end == Offset(0)) continue;
     const PartitionId id{TopicId(log.key.topic), log.key.partition};
     with_records_.insert(id);
     returned_.insert(held_.extract(id));
+    returned_.insert(emptied_.extract(id));
   }
   holds_any_ = holds_all_ || !held_.empty();
+}
+
+// An empty log in the directory that it has always been in was never used, so it needs no operator.
+void LostReplicas::NoteReturnedDirectories(const std::set<std::string>& present) {
+  if (is_blank_ || awaited_.empty() || !std::ranges::includes(present, awaited_)) return;
+  awaited_.clear();
+  const MutexLock lock(mutex_);
+  for (const auto& [id, epoch] : emptied_) held_.erase(id);
+  returned_ = std::exchange(emptied_, {});
+}
+
+bool LostReplicas::IsEmptied(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const {
+  if (image.quorate_version() < metadata::kQuorateVersionDoubts) return false;
+  const MutexLock lock(mutex_);
+  const auto emptied = emptied_.find(id);
+  if (emptied != emptied_.end() && !HasHadLossyElection(image, partition, emptied->second)) return true;
+  return has_suspects_ && !is_judged_;
 }
 
 bool LostReplicas::Holds(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const {
@@ -127,33 +156,56 @@ void LostReplicas::Judge(NodeId self, const MetadataImage& image, const std::vec
     if (log.end > Offset(0)) used.insert(log.key);
   }
   Epochs held;
+  Epochs emptied;
+  const Epochs emptied_before = [this] {
+    const MutexLock lock(mutex_);
+    return emptied_;
+  }();
+  bool has_offline = false;
   image.ForEachReplicaOf(self, [&](const PartitionId& id, const PartitionInfo& partition) {
     const journal::PartitionKey key{id.topic.value(), id.partition};
     const auto name = [&] { return journal::PartitionDirectoryName(image.FindTopic(id.topic)->name, id.partition); };
     const auto returned = returned_.find(id);
-    if (returned != returned_.end() && !HasHadLossyElection(image, partition, returned->second)) lines.erase(name());
+    const bool is_back = returned != returned_.end() && !HasHadLossyElection(image, partition, returned->second);
+    if (is_back) lines.erase(name());
+    if (is_back || used.contains(key) || image.KindOf(id.topic) != TopicKind::kRecords || AwaitsImport(partition))
+      return true;
     const bool is_held = Holds(image, id, partition);
     if (is_held) held[id] = partition.leader_epoch;
+    const bool is_suspect = suspects_all || lines.contains(SuspectLine(key));
+    const auto before = emptied_before.find(id);
+    const bool was_emptied = before != emptied_before.end() && !HasHadLossyElection(image, partition, before->second);
+    // A running leader has the records, and its own report will stand for them.
+    const bool is_emptied = (is_suspect || was_emptied) && !controller::IsActive(image, partition.leader);
+    if (is_emptied) emptied[id] = partition.leader_epoch;
+    if (!is_held && !IsSoleReplica(image, id, partition)) return true;
     // A partition in its first epoch hasn't seen this broker leave.
-    const bool is_empty = IsSoleReplica(image, id, partition) && !used.contains(key) &&
-                          ((suspects_all && partition.leader_epoch > 0) || lines.contains(SuspectLine(key)));
-    if (is_held || is_empty) lines.insert(name());
+    if (is_held || is_emptied || (is_suspect && partition.leader_epoch > 0)) lines.insert(name());
+    has_offline = has_offline || is_held || is_emptied;
     return true;
   });
   std::erase_if(lines, [](const std::string& line) { return line.starts_with('?'); });
   {
     const MutexLock lock(mutex_);
     held_ = held;
+    emptied_ = emptied;
     holds_all_ = false;
+    is_judged_ = true;
+    has_offline_ = has_offline;
   }
-  if (lines.empty()) {
+  if (lines.empty() && emptied.empty()) {
     if (!listed_.empty()) files_->Remove(storage::JoinPath(metadata_path_, kLostReplicasName)).IgnoreError();
     return;
   }
-  std::string text = absl::StrJoin(lines, "\n") + "\n";
+  std::string text = lines.empty() ? "" : absl::StrJoin(lines, "\n") + "\n";
   for (const auto& [id, epoch] : held)
     absl::StrAppend(&text, HeldLine({id.topic.value(), id.partition}), " ", epoch, "\n");
+  for (const auto& [id, epoch] : emptied)
+    absl::StrAppend(&text, "?emptied ", id.topic.value().ToString(), " ", id.partition, " ", epoch, "\n");
+  for (const std::string& directory : emptied.empty() ? std::set<std::string>() : awaited_)
+    absl::StrAppend(&text, "?awaited ", directory, "\n");
   const absl::Status written = storage::ReplaceFile(files_, metadata_path_, kLostReplicasName, text);
+  if (lines.empty()) return;
   const MutexLock lock(mutex_);
   names_ = absl::StrCat(*lines.begin(), lines.size() > 1 ? absl::StrCat(" and ", lines.size() - 1, " more") : "");
   has_file_ = written.ok() || !listed_.empty();
@@ -163,7 +215,7 @@ std::vector<HealthProblem> LostReplicas::Problems() const {
   RelockableLock lock(mutex_);
   const std::string names = names_;
   const bool has_file = has_file_;
-  const bool has_held = !held_.empty();
+  const bool has_offline = has_offline_;
   lock.Unlock();
   const std::string path = storage::JoinPath(metadata_path_, kLostReplicasName);
   if (names.empty() || (has_file && !files_->Exists(path).value_or(true))) return {};
@@ -171,9 +223,9 @@ std::vector<HealthProblem> LostReplicas::Problems() const {
       "replicas_lost",
       absl::StrCat("the only replica of ", names, " has lost its records, because a data directory is gone"),
       absl::StrCat("If the old disk still exists, ",
-                   has_held ? "add it to log.dirs while the partitions are offline, or " : "",
+                   has_offline ? "put it back into log.dirs while the partitions are offline, or " : "",
                    "use quorate storage import-partition. To accept the loss, ",
-                   has_held ? "run an unclean election for those that are offline, and " : "",
+                   has_offline ? "run an unclean election for those that are offline, and " : "",
                    has_file ? absl::StrCat("delete the list ", path) : "restart the broker"))};
 }
 

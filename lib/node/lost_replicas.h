@@ -1,14 +1,16 @@
 // File: node/lost_replicas.h
 //
-// Keeps track of the partitions whose only replica was in a data directory that the broker no longer has.
-// * If the directory was replaced, the replica begins empty, as in Kafka.
-// * If it has left log.dirs, the replica is *held*: the broker doesn't report its log, so it gets no leader until a
-//   lossy election, or until its records are back. This needs kQuorateVersionDoubts.
+// Keeps track of the replicas that were in a data directory that the broker no longer has.
+// * If the partition has no leader, the replica is *emptied*: the broker reports its log as lost, so that the log
+//   neither leads nor proves that the partition was never used (controller/unclean_recovery.h).
+// * A sole replica whose directory has left log.dirs is also *held*: the broker doesn't report its log, and so keeps
+//   its place.
 //
-// The broker lists both kinds in the file `lost-replicas` of its metadata directory, and reports them until an operator
+// Both states need kQuorateVersionDoubts. They last until a lossy election, or until the directory is back. The broker
+// lists them in the file `lost-replicas` of its metadata directory, and reports the sole replicas until an operator
 // deletes it.
 //
-// Any thread may call the const methods, also during Judge. All functions but Holds and holds_any block.
+// Any thread may call the const methods, also during Judge. Only Judge, Problems and the constructor block.
 #ifndef QUORATE_NODE_LOST_REPLICAS_H_
 #define QUORATE_NODE_LOST_REPLICAS_H_
 
@@ -42,34 +44,45 @@ absl::Status SuspectAllReplicas(FileSystem* files, const std::string& metadata_p
 class LostReplicas {
  public:
   // `is_blank`: no data directory had been used before this start, so every replica is a suspect.
-  LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank, const journal::Journal& journal);
+  // `directories` has their ids.
+  LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank, const journal::Journal& journal,
+               const std::set<std::string>& directories);
 
-  // Keeps the suspects that have no other replica, and no records among `stored`. `image` must be current.
+  // Keeps the suspects that have no records among `stored`, and no other replica or no leader. `image` must be current.
   // Call it once: concurrent calls would share a temporary file.
   void Judge(NodeId self, const MetadataImage& image, const std::vector<journal::KnownPartition>& stored);
 
   [[nodiscard]] bool holds_any() const { return holds_any_; }  // false if Holds is never true
   [[nodiscard]] bool Holds(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const;
+  // Meant for a replica without records. Until Judge, each suspect counts.
+  [[nodiscard]] bool IsEmptied(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const;
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
 
  private:
-  // A held replica's leader epoch at the loss, or kUnjudged.
+  // A replica's leader epoch at the loss, or kUnjudged.
   using Epochs = std::map<PartitionId, int32_t>;
   static constexpr int32_t kUnjudged = INT32_MAX;
+
+  void NoteReturnedDirectories(const std::set<std::string>& present);
 
   FileSystem* const files_;
   const std::string metadata_path_;
   const bool is_blank_;
   const std::string listed_;  // the file at the start
-  // Only the constructor changes these three.
+  // Only the constructor changes these five.
   bool holds_any_ = false;
   std::set<PartitionId> with_records_;  // filled only if the file names held replicas
-  Epochs returned_;                     // those that have records again
+  Epochs returned_;                     // those that have their records or their directory again
+  std::set<std::string> awaited_;       // the ids of the directories that the emptied replicas were in
+  bool has_suspects_ = false;
 
   mutable Mutex mutex_;
   Epochs held_ QUORATE_GUARDED_BY(mutex_);
-  bool holds_all_ QUORATE_GUARDED_BY(mutex_) = false;  // until Judge: every sole replica without records
-  std::string names_ QUORATE_GUARDED_BY(mutex_);       // empty if nothing is lost
+  Epochs emptied_ QUORATE_GUARDED_BY(mutex_);
+  bool is_judged_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool holds_all_ QUORATE_GUARDED_BY(mutex_) = false;    // until Judge: every sole replica without records
+  std::string names_ QUORATE_GUARDED_BY(mutex_);         // empty if nothing is lost
+  bool has_offline_ QUORATE_GUARDED_BY(mutex_) = false;  // one of those waits for an election
   bool has_file_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

@@ -104,7 +104,7 @@ TEST_CASE("A sole replica whose directory is gone stays offline, also after a re
   }
 }
 
-TEST_CASE("A sole replica begins empty only if its directory is replaced at the same path") {
+TEST_CASE("A sole replica whose directory is replaced stays offline") {
   const std::string path = GENERATE("/a", "/b");
   NodeWithDisks node({"/a"});
   node.Crash(1);
@@ -116,7 +116,7 @@ TEST_CASE("A sole replica begins empty only if its directory is replaced at the 
     node.Crash(1);
   }
   node.Run();
-  CHECK((node.State(0).leader == kNoNode) == (path == "/b"));
+  CHECK(node.State(0).leader == kNoNode);
   CHECK(node.Reports("replicas_lost"));
 }
 

@@ -29,27 +29,29 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
 std::optional<LogSource::Reading> JournalLogs::ReadDormant(const PartitionId& id,
                                                            const PartitionInfo& partition) const {
   if (AwaitsImport(partition) || journal_->Has({id.topic.value(), id.partition})) return std::nullopt;
-  if (loss_of_ != nullptr && loss_of_(id, partition) != Loss::kNone) return std::nullopt;
-  return Reading{{}, doubts_->Of(id)};
+  const Loss loss = LossFor(id, partition);
+  if (loss == Loss::kUnaccepted) return std::nullopt;
+  return Reading{{}, loss == Loss::kNone ? doubts_->Of(id) : metadata::LogDoubt::kLost};
 }
 
 void JournalLogs::Read(const PartitionId& id, const PartitionInfo& partition, Done done) {
   const journal::PartitionKey key{id.topic.value(), id.partition};
   const bool awaits_import = AwaitsImport(partition);
-  const Loss loss = loss_of_ == nullptr ? Loss::kNone : loss_of_(id, partition);
-  if (loss != Loss::kNone || !journal_->Has(key)) {
+  const Loss loss = LossFor(id, partition);
+  if (loss > Loss::kSuspected || !journal_->Has(key)) {
     std::optional<Reading> reading = ReadDormant(id, partition);
     if (loss == Loss::kAccepted) reading = Reading{{}, metadata::LogDoubt::kLost};
     return executor_->Post(
         [reading = std::move(reading), done = std::move(done)]() mutable { std::move(done)(std::move(reading)); });
   }
-  journal_->Open(key, [doubts = doubts_, id, awaits_import,
+  journal_->Open(key, [doubts = doubts_, id, awaits_import, loss,
                        done = std::move(done)](const absl::StatusOr<journal::PartitionState>& state) mutable {
     // Don't report a log that can't be read. If it were reported as empty, the controller could elect a worse replica.
     // The same holds for a log that isn't imported yet. An import gives even an empty log an epoch.
     if (!state.ok() || (awaits_import && state->epochs.empty() && state->end == Offset(0)))
       return std::move(done)(std::nullopt);
-    std::move(done)(Reading{DescribeLog(*state), doubts->Of(id)});
+    const bool is_lost = loss == Loss::kSuspected && state->end == Offset(0);
+    std::move(done)(Reading{DescribeLog(*state), is_lost ? metadata::LogDoubt::kLost : doubts->Of(id)});
   });
 }
 

@@ -24,8 +24,13 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state);
 
 class JournalLogs final : public LogSource {
  public:
-  // A log whose directory is gone is reported only if its partition may begin empty.
-  enum class Loss : uint8_t { kNone, kUnaccepted, kAccepted };
+  // What a directory that is gone means for a log.
+  enum class Loss : uint8_t {
+    kNone,
+    kSuspected,   // it is reported as lost if it is empty
+    kUnaccepted,  // it isn't reported
+    kAccepted,    // it is reported as empty and lost
+  };
   using LossOf = std::function<Loss(const PartitionId&, const PartitionInfo&)>;
 
   // `loss_of` may be null.
@@ -41,6 +46,10 @@ class JournalLogs final : public LogSource {
   [[nodiscard]] std::vector<PartitionId> ListOffline() const override;
 
  private:
+  [[nodiscard]] Loss LossFor(const PartitionId& id, const PartitionInfo& partition) const {
+    return loss_of_ == nullptr ? Loss::kNone : loss_of_(id, partition);
+  }
+
   journal::Journal* const journal_;
   const std::shared_ptr<const broker::LogDoubts> doubts_;
   const LossOf loss_of_;

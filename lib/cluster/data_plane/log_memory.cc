@@ -18,12 +18,13 @@ void LogMemory::OnMetadata(const PartitionInfo& partition, NodeId self, bool may
 
   if (const int32_t before = std::exchange(epoch_, partition.leader_epoch); before != epoch_) {
     // A lossy election takes all places away, and its winner answers only for the log that it has just reported. A
-    // sole replica wins without a report.
+    // sole replica may win without a report.
     if (partition.lossy_leader_epoch > before) {
       promised_before_ = {};
       if (is_sole_) promised_now_ = {};
       committed_ = Offset(0);
       cause_ = {};
+      had_records_ = false;
     }
     promised_before_ = std::max(promised_before_, std::exchange(promised_now_, {}));
   }
@@ -37,7 +38,9 @@ void LogMemory::OnMetadata(const PartitionInfo& partition, NodeId self, bool may
 
 void LogMemory::Promise(LogPosition end) {
   const MutexLock lock(mutex_);
-  if (end.end > Offset(0)) promised_now_ = std::max(promised_now_, end);
+  if (end.end <= Offset(0)) return;
+  promised_now_ = std::max(promised_now_, end);
+  had_records_ = true;
 }
 
 // A lower position takes no promise back, because the leader may die before it hears of it.
@@ -75,6 +78,7 @@ void LogMemory::Check(const std::optional<EpochEnds>& log) {
   const bool is_missing = is_doubted_ && (!log.has_value() || (has_leader_ && log->empty()));
   const bool has_shrunk = end < std::max(promised_before_, promised_now_);
   promised_now_ = std::max(promised_now_, end);
+  had_records_ = had_records_ || end.end > Offset(0);
   if (!has_place_ || !(is_missing || has_shrunk)) return;
   cause_ = is_missing ? "the node has started without records of this partition"
                       : "the log lacks records that it has acknowledged";
@@ -101,7 +105,9 @@ std::optional<node::LogSource::Reading> LogMemory::Report(int32_t epoch, const s
   }
   // A sole replica has nothing to be compared with.
   if (is_doubted_ && !is_sole_) reading.doubt = metadata::kDoubtOfApplications;
-  if (resigns()) reading.doubt = metadata::LogDoubt::kLost;
+  // An empty log would otherwise pass for proof that the partition was never used.
+  const bool is_gone = !log.has_value() || (had_records_ && reading.log.end == 0);
+  if (resigns() || (is_gone && !has_place_)) reading.doubt = metadata::LogDoubt::kLost;
   return reading;
 }
 

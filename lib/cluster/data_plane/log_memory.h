@@ -65,6 +65,7 @@ class LogMemory {
   bool is_in_isr_ QUORATE_GUARDED_BY(mutex_) = false;
   bool is_sole_ QUORATE_GUARDED_BY(mutex_) = false;
   bool is_doubted_ QUORATE_GUARDED_BY(mutex_) = true;       // this process hasn't been in sync with a leader yet
+  bool had_records_ QUORATE_GUARDED_BY(mutex_) = false;     // since the last lossy election
   LogPosition promised_now_ QUORATE_GUARDED_BY(mutex_);     // the highest promise in epoch_
   LogPosition promised_before_ QUORATE_GUARDED_BY(mutex_);  // the highest earlier one on which a place may rest
   Offset committed_ QUORATE_GUARDED_BY(mutex_) = Offset(0);

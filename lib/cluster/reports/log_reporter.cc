@@ -24,8 +24,8 @@ size_t EarlierEpochsToReport(TopicKind kind, const PartitionInfo& partition, Nod
 
 bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self, metadata::LogDoubt worst_doubt) {
   if (partition.leader() != kNoNode) return partition.InElr(self);
-  // A sole replica leads without a report, unless it waits for its import or may have lost records.
-  const bool sole_reports = partition.partition_epoch() == 0 || worst_doubt > metadata::LogDoubt::kCrashed;
+  // A sole replica leads without a report, unless it has no place or may have lost records.
+  const bool sole_reports = !partition.InIsr(self) || worst_doubt > metadata::LogDoubt::kCrashed;
   return (partition.replica_count() > 1 || sole_reports) && partition.HasReplica(self);
 }
 

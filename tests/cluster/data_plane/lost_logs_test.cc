@@ -100,6 +100,8 @@ TEST_CASE("A partition whose running replicas have all lost their logs is offlin
   }
   SECTION("or an operator gives it up") {
     RequireOk(planes.Admin()->UnregisterBroker(NodeId(1)));
+    REQUIRE(Soon([&] { return planes.SeenBy(2).isr.empty() && planes.SeenBy(2).elr.empty(); }));
+    RequireOk(planes.Admin()->ElectLeaders(Election::kUnclean, std::nullopt).value().at(0).status);
     REQUIRE(planes.IsLedBy(2));
     CHECK(TruncationMayLoseRecords({At(0, 5)}, planes.SeenBy(2)));
   }
@@ -157,16 +159,26 @@ TEST_CASE("The last member of an ISR reports lost records, and an eligible repli
   CHECK_FALSE(TruncationMayLoseRecords({At(0, 5)}, planes.SeenBy(1)));
 }
 
-TEST_CASE("A sole replica that reports lost records leads again by a lossy election") {
+TEST_CASE("A sole replica that reports lost records leads again by a lossy election, but not with nothing") {
   Planes planes;
   RequireOk(planes->CreateTopic(
       {"log", -1, -1, {{NodeId(1)}}, {{"quorate.data.plane", "replicated"}, {"quorate.lease.ms", "0"}}}));
   REQUIRE(planes.ComesTo({1, 0, 0}));
   RequireOk(planes.ShardOf(1)->ReportDurable(Offset(5)));
+  const std::optional<EpochEnds> left = GENERATE(std::optional<EpochEnds>(), EpochEnds(), EpochEnds{At(0, 3)});
+  const auto described = std::make_shared<std::atomic<int>>(0);
+  planes.Change([&](Behavior& b) {
+    b.logs[1] = left;
+    b.on_describe = [described](const PartitionId& /*id*/) { ++*described; };
+  });
   RequireOk(planes.ShardOf(1)->ReportLostRecords());
+  if (left.value_or(EpochEnds()).empty()) {
+    REQUIRE(Soon([&] { return *described > 2; }));  // the reports go on while nobody leads
+    RequireOk(planes.Admin()->ElectLeaders(Election::kUnclean, std::nullopt).value().at(0).status);
+  }
   CHECK(Soon([&] {
     const ShardPtr shard = planes.ShardOf(1);
-    return shard != nullptr && shard->token() == 1 && shard->info().lossy_leader_epoch == 1;
+    return shard != nullptr && shard->token() == 2 && shard->info().lossy_leader_epoch == 2;
   }));
 }
 
