@@ -114,6 +114,7 @@ constexpr ProblemKind kOfNodes[] = {
      "Bring the issuer back, or correct the listener's OAuth settings. Restart no other node until then"},
     {"clock_wrong", kWarning, kNothing, "Synchronize the nodes' clocks, and let the nodes reach each other"},
     {"replicas_lost", kWarning, kNothing},
+    {"lossy_election", kWarning, kNothing},
     {"metadata_lost", kWarning, kNothing},
     {"import_interrupted", kWarning, kNothing,
      "Keep clients away from the topics that were being imported: delete them, and begin their move again. Then run "
@@ -259,9 +260,9 @@ constexpr absl::string_view kSameOnNode[] = {
 
 constexpr absl::string_view kOfOwnCopies[] = {"replica_behind", "raft_replica_failed", "raft_replica_hangs"};
 constexpr absl::string_view kSharedByNodes[] = {
-    "no_quorum",         "voter_lost",       "history_conflict", "under_replicated", "partitions_without_majority",
-    "single_copy",       "too_few_replicas", "topic_missing",    "topic_differs",    "host_down",
-    "import_interrupted"};
+    "no_quorum",          "voter_lost",       "history_conflict", "under_replicated", "partitions_without_majority",
+    "single_copy",        "too_few_replicas", "topic_missing",    "topic_differs",    "host_down",
+    "import_interrupted", "lossy_election"};
 
 const ProblemKind* Find(absl::string_view key) {
   for (const absl::Span<const ProblemKind> rows : {absl::MakeConstSpan(kOfQuorums), absl::MakeConstSpan(kOfNodes)}) {

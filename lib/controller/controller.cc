@@ -18,6 +18,7 @@
 #include "controller/errors.h"
 #include "controller/isr.h"
 #include "controller/leader_elections.h"
+#include "controller/lossy_elections.h"
 #include "controller/new_partitions.h"
 #include "controller/placement_requests.h"
 #include "controller/recovery.h"
@@ -132,6 +133,7 @@ absl::StatusOr<Decision<Response>> Controller::Make(const RequestContext& ctx, D
   }();
   if (!response.ok()) return response.status();
   RecordComingsAndGoings(*uncommitted_, stopping, draft);
+  RecordLossyElections(*uncommitted_, reports_, draft);
   if (absl::Status status = draft.Settle(); !status.ok()) return status;
   prospect_ = {prospect_.number + 1, uncommitted_, draft.settled(), draft.size()};
   Decision<Response> decision{std::move(draft).Take(), *std::move(response)};

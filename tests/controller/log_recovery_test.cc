@@ -10,6 +10,7 @@
 #include "controller/configs.h"
 #include "controller/unclean_recovery.h"
 #include "metadata/log_doubt.h"
+#include "metadata/losses_section.h"
 
 namespace quorate::controller {
 namespace {
@@ -396,13 +397,59 @@ TEST_CASE("a longer log with a damaged range wins the election over a shorter in
   CHECK(c.At(c.id).leader == NodeId(2));
 }
 
-TEST_CASE("a sole replica that may have lost data leads again, and lossy_leader_epoch records that election") {
+TEST_CASE("a sole replica that may have lost data leads after its report, unless its directory is new") {
   ProofCluster c("1");
-  const PartitionId sole = c.CreateOn("sole", {1});
+  c.id = c.CreateOn("sole", {1});
   c.Stop({1});
   c.Restart(1, false);
-  CHECK(c.At(sole).leader == NodeId(1));
-  CHECK(c.At(sole).lossy_leader_epoch == c.At(sole).leader_epoch);
+  c.Report(1, {}, LogDoubt::kLost);
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  c.Report(1, GENERATE(ReplicaLog(), ReplicaLog{0, 10, 10}));
+  CHECK(c.At(c.id).leader == NodeId(1));
+  CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
+}
+
+TEST_CASE("an empty log wins only if every replica proves that the partition was never used") {
+  ProofCluster c("1");
+  c.RestartAllWithoutProof();
+  c.Report(1, {});
+  c.Report(2, {});
+  CHECK(absl::StrContains(c.Report(3, {}, LogDoubt::kLost), "former directories of these brokers: 3;"));
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  SECTION("the former directory returns") { c.Report(3, {}); }
+  SECTION("unclean elections are enabled") {
+    REQUIRE(c.Configure(kProofTopic, "unclean.leader.election.enable", "true").ok());
+    c.PartitionSweeper();
+  }
+  SECTION("giving the broker up isn't enough") {
+    REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(3)}, c.ctx())).ok());
+    c.Report(1, {});
+    REQUIRE(c.At(c.id).leader == kNoNode);
+    ElectLeadersRequest request;
+    request.unclean = true;
+    REQUIRE(c.Take(c.controller().ElectLeaders(request, c.ctx())).ok());
+  }
+  CHECK(c.At(c.id).leader == NodeId(1));
+  CHECK(metadata::LossesOf(*c.image()).unconfirmed().Contains(c.id));
+}
+
+TEST_CASE("a reader returns to the lowest end of the lossy elections that it has missed") {
+  ProofCluster c("1");
+  c.id = c.CreateOn("sole", {1});
+  std::vector<int32_t> epochs;
+  for (int64_t end = 10; end <= 200; end += 10) {
+    c.Stop({1});
+    c.Restart(1, false);
+    c.Report(1, {c.At(c.id).leader_epoch - 1, end, end});
+    epochs.push_back(c.At(c.id).leader_epoch);
+  }
+  const MetadataImagePtr image = c.image();
+  const metadata::LossesSection& losses = metadata::LossesOf(*image);
+  CHECK(losses.Find(c.id)->cuts.size() < epochs.size());
+  CHECK(losses.Surviving(c.id, -1, 5) == 5);
+  CHECK(losses.Surviving(c.id, -1, 500) == 10);
+  CHECK(losses.Surviving(c.id, epochs[17], 500) == 190);
+  CHECK(losses.Surviving(c.id, epochs.back(), 500) == 500);
 }
 
 TEST_CASE("an unclean election takes the best log that was reported") {

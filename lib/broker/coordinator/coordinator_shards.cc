@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/coordinator/coordinator_shard.h"
+#include "metadata/losses_section.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
@@ -114,8 +115,10 @@ void CoordinatorShards<Kind>::OnMetadata(const MetadataDelta& delta) {
         CollectChange(changed->partition, info.has_value() ? &*info : nullptr, &changes);
       }
     }
+    const bool has_new_losses =
+        delta.base != nullptr && metadata::LossesOf(*delta.base).digest() != metadata::LossesOf(*image).digest();
     const bool may_orphan_members = std::is_same_v<Kind, OfGroups> && !delta.brokers.empty();
-    if (TopicsChanged(delta) || delta.group_configs_changed || may_orphan_members) all = shards_;
+    if (TopicsChanged(delta) || delta.group_configs_changed || may_orphan_members || has_new_losses) all = shards_;
   }
   for (const auto& [partition, shard] : without_topic) shard->Resign(wire::kCoordinatorNotAvailable);
   for (const Change& one : changes) {

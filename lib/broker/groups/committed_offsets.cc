@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/invariant.h"
+#include "metadata/losses_section.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {
@@ -215,14 +216,16 @@ wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, const Group& gr
       }
       reply.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
       if (error != wire::kNone) continue;
+      const int32_t lossy_epoch = metadata::LossesOf(*event->image).LastEpoch({known->id, partition.partition_index});
       changes.push_back({.key = {group.id(), std::string(known->name), partition.partition_index},
                          .value = {.offset = partition.committed_offset,
                                    .leader_epoch = partition.committed_leader_epoch,
                                    .metadata = metadata,
                                    .commit_ms = event->now.wall_ms,
                                    .expire_ms = expires,
-                                   .topic_id = known->id.value()}});
-      bytes += RecordBytes(group.id().size() + known->name.size() + 10, metadata.size() + 45);
+                                   .topic_id = known->id.value(),
+                                   .lossy_epoch = lossy_epoch}});
+      bytes += RecordBytes(group.id().size() + known->name.size() + 10, metadata.size() + (lossy_epoch < 0 ? 45 : 65));
     }
   }
   if (bytes > event->options.batch_bytes_max) {
@@ -243,10 +246,12 @@ wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, const Group& gr
 
 // A missing offset isn't an error (K-C34).
 template <typename Partition>
-Partition CommittedOffsets::FetchOne(const std::optional<TopicInfo>& topic, int32_t index, bool require_stable) const {
+Partition CommittedOffsets::FetchOne(const MetadataImage& image, const std::optional<TopicInfo>& topic, int32_t index,
+                                     bool require_stable) const {
   Partition response;
   response.partition_index = index;
   response.committed_offset = -1;
+  response.committed_leader_epoch = -1;
   response.metadata = "";
   if (!topic.has_value()) return response;
   if (require_stable && IsPending(topic->name, index)) {
@@ -257,9 +262,11 @@ Partition CommittedOffsets::FetchOne(const std::optional<TopicInfo>& topic, int3
   if (offsets == topics_.end()) return response;
   const auto found = offsets->second.find(index);
   if (found == offsets->second.end() || IsOrphan(topic, found->second)) return response;
-  response.committed_offset = found->second.offset;
-  response.committed_leader_epoch = found->second.leader_epoch;
-  response.metadata = found->second.metadata;
+  const OffsetValue& stored = found->second;
+  response.committed_offset =
+      metadata::LossesOf(image).Surviving({topic->id, index}, stored.lossy_epoch, stored.offset);
+  if (response.committed_offset == stored.offset) response.committed_leader_epoch = stored.leader_epoch;
+  response.metadata = stored.metadata;
   return response;
 }
 
@@ -273,7 +280,8 @@ std::vector<Topic> CommittedOffsets::FetchAll(const Event& event, bool require_s
     response.name = name;
     if constexpr (requires { response.topic_id; }) response.topic_id = topic.has_value() ? topic->id.value() : Uuid();
     for (const auto& [index, offset] : partitions) {
-      if (!IsOrphan(topic, offset)) response.partitions.push_back(FetchOne<Partition>(topic, index, require_stable));
+      if (!IsOrphan(topic, offset))
+        response.partitions.push_back(FetchOne<Partition>(*event.image, topic, index, require_stable));
     }
     if (!response.partitions.empty()) all.push_back(std::move(response));
   }
@@ -294,7 +302,8 @@ wire::OffsetFetchResponse CommittedOffsets::Fetch(const Event& event, const Call
       topic.name = requested.name;
       const std::optional<TopicInfo> known = event.image->FindTopic(requested.name);
       for (const int32_t index : requested.partition_indexes) {
-        topic.partitions.push_back(FetchOne<OffsetFetchResponse::Partition>(known, index, request.require_stable));
+        topic.partitions.push_back(
+            FetchOne<OffsetFetchResponse::Partition>(*event.image, known, index, request.require_stable));
       }
     }
     return response;
@@ -316,7 +325,8 @@ wire::OffsetFetchResponse CommittedOffsets::Fetch(const Event& event, const Call
       const std::optional<TopicInfo> known =
           by_id ? event.image->FindTopic(TopicId(requested.topic_id)) : event.image->FindTopic(requested.name);
       for (const int32_t index : requested.partition_indexes) {
-        topic.partitions.push_back(FetchOne<OffsetFetchResponse::Partitions>(known, index, request.require_stable));
+        topic.partitions.push_back(
+            FetchOne<OffsetFetchResponse::Partitions>(*event.image, known, index, request.require_stable));
         if (by_id && !known.has_value()) topic.partitions.back().error_code = wire::kUnknownTopicId;
       }
     }

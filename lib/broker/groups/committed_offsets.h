@@ -6,6 +6,9 @@
 // Each offset is stored with its topic's id. When a topic is deleted and its name is reused, the old offsets are hidden
 // at once, and deleted soon after (DropUnused).
 //
+// After a lossy election, new records reuse the offsets of the lost ones. So an offset that was committed before it is
+// returned as at most the winner's log end, and the group skips none of them.
+//
 // An offset that is committed in a transaction stays pending until the transaction ends. If two commits are for the
 // same partition, the commit that comes later in the log wins. The order in which their transactions end doesn't
 // matter.
@@ -85,7 +88,8 @@ class CommittedOffsets {
   void ErasePending(const std::string& topic, int32_t partition);
   [[nodiscard]] bool IsPending(absl::string_view topic, int32_t partition) const;
   template <typename Partition>
-  [[nodiscard]] Partition FetchOne(const std::optional<TopicInfo>& topic, int32_t index, bool require_stable) const;
+  [[nodiscard]] Partition FetchOne(const MetadataImage& image, const std::optional<TopicInfo>& topic, int32_t index,
+                                   bool require_stable) const;
   template <typename Topic>
   [[nodiscard]] std::vector<Topic> FetchAll(const Event& event, bool require_stable) const;
   template <typename Drops>

@@ -13,6 +13,10 @@ using wire::Tag;
 constexpr ValueVersions kOffsetVersions{.max = 4, .flexible_since = 4};
 constexpr ValueVersions kGroupVersions{.max = 4, .flexible_since = 4};
 
+// quorate's own tags, which Kafka skips.
+constexpr uint32_t kLossyEpochTag = 10'000;
+constexpr uint32_t kExpiryTag = 10'001;
+
 struct GroupKey {
   std::string group;
 };
@@ -34,6 +38,8 @@ void Describe(wire::Fields& f, OffsetValue& m) {
   f("commitTimestamp", m.commit_ms);
   f("expireTimestamp", m.expire_ms, Since(1).Until(1));
   f("topicId", m.topic_id, Tag(0).Since(4));
+  f("lossyEpoch", m.lossy_epoch, Tag(kLossyEpochTag).Since(4).Default(-1));
+  f("expiry", m.expire_ms, Tag(kExpiryTag).Since(4).Default(-1));
 }
 
 void Describe(wire::Fields& f, GroupValue::Member& m) {
@@ -73,7 +79,8 @@ std::string EncodeOffsetKey(const OffsetKey& key) { return EncodeKey(RecordType:
 // Normally writes version 4 of the record. An offset with an explicit expiry time is written as version 1, the only
 // version with that field. Only old clients set an expiry time (OffsetCommit v4 and earlier).
 std::string EncodeOffsetValue(const OffsetValue& value) {
-  return EncodeValue(value, value.expire_ms >= 0 ? 1 : 4, kOffsetVersions);
+  // Kafka has the expiry only in version 1, which has no tags.
+  return EncodeValue(value, value.expire_ms >= 0 && value.lossy_epoch < 0 ? 1 : 4, kOffsetVersions);
 }
 
 absl::StatusOr<OffsetKey> DecodeOffsetKey(absl::string_view key) { return DecodeKey<OffsetKey>(key); }

@@ -65,6 +65,8 @@ struct OffsetValue {
   int64_t commit_ms = -1;
   int64_t expire_ms = -1;  // if -1, offsets.retention.minutes determines the expiry
   Uuid topic_id;           // zero if the writer didn't know the id
+  // quorate's own: the partition's last lossy election before this commit (metadata/losses_section.h); -1 for none.
+  int32_t lossy_epoch = -1;
   friend bool operator==(const OffsetValue&, const OffsetValue&) = default;
 };
 

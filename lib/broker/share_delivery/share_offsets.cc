@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "broker/serve/offset_handlers.h"
+#include "metadata/losses_section.h"
 #include "wire/messages/log_offsets.h"
 
 namespace quorate::broker {
@@ -63,7 +64,8 @@ void ResetOffsets(const ShareContextPtr& context, const wire::AlterShareGroupOff
     response.responses.push_back({topic.topic_name, info.has_value() ? info->id.value() : Uuid(), {}});
     for (const auto& [index, offset] : topic.partitions) {
       auto& results = response.responses.back().partitions;
-      if (!info.has_value() || !image->FindPartition(info->id, index).has_value()) {
+      const auto partition = info.has_value() ? image->FindPartition(info->id, index) : std::nullopt;
+      if (!partition.has_value()) {
         results.push_back({index, wire::kUnknownTopicOrPartition, kNotHosted});
         continue;
       }
@@ -73,6 +75,7 @@ void ResetOffsets(const ShareContextPtr& context, const wire::AlterShareGroupOff
       reset.topic_id = info->id.value();
       reset.partition = index;
       reset.owner = static_cast<int32_t>(context->random->Next() & INT32_MAX);
+      reset.leader_epoch = partition->leader_epoch;  // a later leader finds by it what its log has lost since
       reset.start_offset = offset;
     }
   }
@@ -132,9 +135,15 @@ DescribedOffsets::Group ListStartOffsets(const MetadataImage& image, const group
   if (state.error_code != wire::kNone) return group;
   std::map<PartitionId, DescribedOffsets::Partition> known;
   for (const wire::ShareGroupStateResponse::Progress& each : state.summary) {
-    known[{TopicId(each.topic_id), each.partition}] = {
-        each.partition,      each.start_offset, std::max(each.leader_epoch, 0),
-        each.finished_count, wire::kNone,       std::nullopt};
+    // The stored state stays as it is until the group next fetches.
+    const PartitionId id{TopicId(each.topic_id), each.partition};
+    const int64_t start = metadata::LossesOf(image).Surviving(id, each.leader_epoch, each.start_offset);
+    known[id] = {each.partition,
+                 start,
+                 std::max(each.leader_epoch, 0),
+                 start == each.start_offset ? each.finished_count : 0,
+                 wire::kNone,
+                 std::nullopt};
   }
   const auto describe = [&](const PartitionId& id, wire::ErrorCode error) {
     const auto found = known.find(id);

@@ -131,6 +131,7 @@ wire::ShareState Coordinator::Write(Now now, const std::string& group, const wir
   } else if (action == Action::kLoad) {
     if (stored != nullptr) next = *stored;
   } else if (action == Action::kReset && requested.start_offset >= 0) {
+    next.leader_epoch = requested.leader_epoch;
     next.start_offset = requested.start_offset;
   } else {
     return result(wire::kInvalidRequest);

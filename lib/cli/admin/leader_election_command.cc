@@ -1,4 +1,5 @@
-// `quorate leader-election` is the counterpart of kafka-leader-election.sh. It starts preferred and unclean elections.
+// `quorate leader-election` is the counterpart of kafka-leader-election.sh. It starts preferred and unclean elections,
+// and confirms lossy ones.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
@@ -33,6 +34,7 @@ struct ElectionArgs {
   std::string topic, file;
   std::optional<int32_t> partition;
   bool all = false;
+  bool confirms = false;
 };
 
 // Returns the partitions that the arguments select, or nullopt if they select all partitions.
@@ -91,11 +93,32 @@ int Report(const ElectionArgs& args, const Context& context, const std::vector<E
   return exit_code;
 }
 
+int ConfirmLossyElections(const ElectionArgs& args, const Context& context, AdminClient& admin,
+                          const std::optional<std::vector<PartitionName>>& partitions) {
+  const absl::StatusOr<std::vector<PartitionName>> confirmed = admin.ConfirmElections(partitions);
+  if (!confirmed.ok()) return Fail(context, confirmed.status());
+  std::vector<std::string> names;
+  Json list = Json::array();
+  for (const PartitionName& name : *confirmed) {
+    names.push_back(absl::StrCat(name.topic, "-", name.partition));
+    list.push_back(Json{{"topic", name.topic}, {"partition", name.partition}});
+  }
+  if (args.format == OutputFormat::kJson) {
+    WriteJson(*context.out, Json{{"confirmed", std::move(list)}});
+  } else if (names.empty()) {
+    *context.out << "No lossy election awaits a confirmation there.\n";
+  } else {
+    *context.out << "Confirmed the lossy election of partitions " << ShownText(absl::StrJoin(names, ", ")) << '\n';
+  }
+  return kExitOk;
+}
+
 int RunElection(const ElectionArgs& args, const Context& context) {
   absl::StatusOr<std::optional<std::vector<PartitionName>>> partitions = Partitions(args, context);
   if (!partitions.ok()) return Fail(context, partitions.status());
   const auto client = Connect(context, args.connection);
   if (!client.ok()) return Fail(context, client.status());
+  if (args.confirms) return ConfirmLossyElections(args, context, **client, *partitions);
   if (!partitions->has_value()) {
     const auto results = (*client)->ElectLeaders(args.election, std::nullopt);
     return results.ok() ? Report(args, context, *results) : Fail(context, results.status());
@@ -123,12 +146,15 @@ void AddLeaderElectionCommand(CLI::App* app, Context* context) {
       ->type_name("FILE")
       ->excludes("--command-config");
   AddOutputOption(command, &args->format);
-  AddChoice<Election>(command, "--election-type", &args->election,
-                      {{"preferred", Election::kPreferred}, {"unclean", Election::kUnclean}},
-                      "preferred: elect the first replica; unclean: elect a live replica of a leaderless partition, "
-                      "even if records are lost")
-      ->type_name("TYPE")
-      ->required();
+  CLI::Option* const type =
+      AddChoice<Election>(
+          command, "--election-type", &args->election,
+          {{"preferred", Election::kPreferred}, {"unclean", Election::kUnclean}},
+          "preferred: elect the first replica; unclean: elect a live replica of a leaderless partition, "
+          "even if records are lost")
+          ->type_name("TYPE");
+  command->add_flag("--confirm", args->confirms, "Elect nobody, but accept what a lossy election may have lost")
+      ->excludes(type);
   command->add_flag("--all-topic-partitions", args->all, "All partitions that need an election");
   command->add_option("--topic", args->topic, "With --partition: the partition's topic")->type_name("NAME");
   command->add_option("--partition", args->partition, "The partition")
@@ -137,7 +163,11 @@ void AddLeaderElectionCommand(CLI::App* app, Context* context) {
   command
       ->add_option("--path-to-json-file", args->file, R"(A file: {"partitions": [{"topic": "mail", "partition": 0}]})")
       ->type_name("FILE");
-  command->callback([args, context] { context->exit_code = RunElection(*args, *context); });
+  command->callback([args, context, type] {
+    context->exit_code = args->confirms || type->count() > 0
+                             ? RunElection(*args, *context)
+                             : Fail(*context, "--election-type or --confirm is required");
+  });
 }
 
 }  // namespace quorate::cli

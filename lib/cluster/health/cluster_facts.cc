@@ -12,6 +12,7 @@
 #include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "metadata/hosting.h"
+#include "metadata/losses_section.h"
 #include "metadata/min_isr.h"
 #include "metadata/placement_section.h"
 #include "metadata/waiting_partitions.h"
@@ -33,7 +34,7 @@ constexpr size_t kInternalReplicas = 3;
 constexpr int64_t kLowDiskPercent = 5;
 
 void Count(absl::string_view topic, int32_t index, const PartitionInfo& partition, PartitionFacts::Tally* tally) {
-  ++tally->count;
+  if (tally->count++ == 0) tally->first = absl::StrCat("--topic ", topic, " --partition ", index);
   if (tally->examples.size() < kExamplesMax) tally->examples.push_back(absl::StrCat(topic, "-", index));
   for (const NodeId replica : partition.replicas) {
     if (partition.leader == kNoNode || !partition.InIsr(replica)) tally->missing.insert(replica);
@@ -136,7 +137,7 @@ void CheckBrokers(const ClusterFacts& facts, Problems* problems) {
           MakeProblem("instance_absent", name + " is fenced, and no partition misses it",
                       absl::StrCat("If it is gone for good, run quorate cluster unregister --id ", broker.id.value())));
     } else if (broker.fenced && facts.partitions.offline.missing.contains(broker.id)) {
-      // An empty node with this id ends the partitions' wait with a lossy election, after which all looks well.
+      // An empty node with this id ends the wait of each partition of which another replica has a part.
       problems->push_back(MakeProblem("broker_fenced", name + " is fenced, and offline partitions wait for it",
                                       "Start it and read its log. Its disk may hold the last copy of some records, so "
                                       "try to rescue that before you replace or unregister it"));
@@ -250,9 +251,11 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   };
   const PartitionFacts& partitions = facts.partitions;
   report("partitions_offline", partitions.offline, "without a leader", "",
-         "; if no replica returns, run quorate leader-election --election-type unclean --all-topic-partitions, which "
-         "may lose records; "
-         "if none is left, delete the topic");
+         absl::StrCat("; if a broker runs on an empty directory, mount its former one; if no replica returns, run "
+                      "quorate leader-election --election-type unclean ",
+                      partitions.offline.first, ", which may lose records",
+                      partitions.offline.count > 1 ? ", and decide likewise for each other partition" : "",
+                      "; if none is left, delete the topic"));
   report("import_pending", partitions.awaiting_import, "waiting for the records from Kafka", "",
          "; each broker needs quorate storage import-log-dirs");
   report("under_min_isr", partitions.under_min_isr, "below min.insync.replicas, so acks=all fails", "", "");
@@ -442,6 +445,22 @@ DiskFacts::Space DiskFacts::space() const {
 
 bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica) {
   return replica.last_fetch == absl::InfinitePast() || LeadersNow(leaders_view) - replica.last_fetch > kVoterSilence;
+}
+
+std::vector<HealthProblem> ProblemsOfElections(const MetadataImage& image) {
+  const auto& unconfirmed = metadata::LossesOf(image).unconfirmed();
+  if (unconfirmed.empty()) return {};
+  PartitionFacts::Tally tally;
+  unconfirmed.ForEach([&](const PartitionId& id, bool /*unused*/) {
+    Count(image.FindTopic(id.topic)->name, id.partition, {}, &tally);
+    return tally.examples.size() < kExamplesMax;
+  });
+  tally.count = static_cast<int64_t>(unconfirmed.size());
+  return {MakeProblem("lossy_election",
+                      absl::StrCat("an election may have lost acknowledged records of ", ExamplesOf(tally)),
+                      absl::StrCat("Tell the topic's owners, and look for event=tail_set_aside in the brokers' logs. "
+                                   "Then run quorate leader-election --confirm ",
+                                   tally.first, tally.count > 1 ? ", and likewise for each other partition" : ""))};
 }
 
 std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverity least) {

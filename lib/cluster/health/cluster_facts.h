@@ -40,6 +40,7 @@ struct PartitionFacts {
     int64_t count = 0;
     std::vector<std::string> examples = {};  // a few of the partitions, such as "orders-3"
     std::set<NodeId> missing = {};           // the brokers whose replicas are offline or outside the ISR
+    std::string first = {};                  // as a command's arguments: "--topic orders --partition 3"
   };
 
   // An under-replicated partition in which the leader is the only ISR member. No other replica can take over from it.
@@ -141,6 +142,9 @@ struct ClusterFacts {
 // Returns true if `replica` hasn't fetched from the quorum's leader for a few seconds. IsSilent compares only
 // timestamps from the leader's clock, so clock skew doesn't matter.
 bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica);
+
+// The problem of the lossy elections that nobody has confirmed, if there are any. Each node lists it among its own.
+std::vector<HealthProblem> ProblemsOfElections(const MetadataImage& image);
 
 // Returns the problems that are at least as severe as `least`, by severity and then in the order of KindsOfNodes.
 std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverity least = HealthSeverity::kWarning);

@@ -8,7 +8,7 @@ quorate_room(requests_core
           admin/delete_topics.cc admin/describe_cluster.cc admin/describe_quorum.cc admin/describe_topics.cc
           admin/elect_leaders.cc admin/features.cc admin/quorum_changes.cc admin/reassignments.cc admin/scram_users.cc
           admin/settle_terms.cc admin/unregister_broker.cc admin/placement.cc admin/report_groups.cc
-          admin/report_room.cc
+          admin/report_room.cc admin/confirm_elections.cc
   DEPENDS quorate::config quorate::controller quorate::metadata quorate::quorum quorate::tcp quorate::wire_core
   PRIVATE_DEPENDS quorate::admin_proto)
 quorate_optimize_lightly(quorate_requests_core)

@@ -7,6 +7,7 @@ void AddAcls(RequestTable* table);
 void AddBrokerRequests(RequestTable* table);
 void AddClientQuotas(RequestTable* table);
 void AddConfigs(RequestTable* table);
+void AddConfirmElections(RequestTable* table);
 void AddCreatePartitions(RequestTable* table);
 void AddCreateTopics(RequestTable* table);
 void AddDeleteTopics(RequestTable* table);
@@ -31,6 +32,7 @@ const RequestTable& RequestTable::OfNode() {
     AddBrokerRequests(table);
     AddClientQuotas(table);
     AddConfigs(table);
+    AddConfirmElections(table);
     AddCreatePartitions(table);
     AddCreateTopics(table);
     AddDeleteTopics(table);

@@ -171,6 +171,7 @@ void WalkCluster(Walk& walk) {
   WALK(RaftReplicas, 31, q.action = wire::kDownloadBackup);
   WALK(DescribePlacement, 31, );
   WALK(RebalanceOwners, 31, );
+  WALK(ConfirmElections, 31, q.all = true);
   WALK(AddRaftVoter, 31, q.timeout_ms = 9000);
   WALK(RemoveRaftVoter, 31, );
   WALK(DescribeAcls, 31, );

@@ -5,7 +5,7 @@ add_library(quorate_cluster_simulator STATIC
   repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
   store.cc store_backups.cc store_damage.cc store_events.cc store_instance.cc store_ledger.cc store_load.cc
   store_recoveries.cc transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc workload.cc
-  hosted_consumers.cc
+  empty_partitions.cc hosted_consumers.cc
   ../timer_ledger.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)

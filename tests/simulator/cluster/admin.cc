@@ -4,11 +4,13 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/losses_section.h"
 #include "simulator/cluster/settings.h"
 #include "wire/errors.h"
 #include "wire/messages/configs.h"
 #include "wire/messages/log_offsets.h"
 #include "wire/messages/partition_admin.h"
+#include "wire/messages/quorate.h"
 #include "wire/messages/quorum.h"
 #include "wire/messages/topics.h"
 
@@ -118,6 +120,11 @@ void Admin::ConfirmRecovery() {
   request.timeout_ms = kAdminMillis;
   request.feature_updates = {{.feature = std::string(kUnconfirmedRecoveryFeature), .upgrade_type = kSafeDowngrade}};
   Call<wire::UpdateFeaturesResponse>(cluster_->AnyBroker(), request, 1);
+}
+
+void Admin::ConfirmLossyElections() {
+  if (metadata::LossesOf(cluster_->image()).unconfirmed().empty()) return;
+  Call<wire::ConfirmElectionsResponse>(cluster_->AnyBroker(), wire::ConfirmElectionsRequest{{}, true, kAdminMillis}, 0);
 }
 
 int16_t Admin::DeleteRecords(PartitionHistory* partition, int64_t below) {

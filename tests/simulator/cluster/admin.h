@@ -36,6 +36,7 @@ class Admin {
   // Sets the cluster-wide default of a broker setting. If `value` is nullopt, deletes the default.
   void ConfigureBrokers(const std::string& key, std::optional<std::string> value);
   void ConfirmRecovery();
+  void ConfirmLossyElections();
   // Deletes the records before the offset `below`, and returns Kafka's error code.
   int16_t DeleteRecords(PartitionHistory* partition, int64_t below);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/losses_section.h"
 #include "wire/errors.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/group_offsets.h"
@@ -76,6 +77,16 @@ void GroupMember::Sync(int coordinator) {
                                 [this](const wire::SyncGroupResponse& response) { Succeeded(response.error_code); });
 }
 
+// The offsets are ids that lie beyond the log, so a lossy election takes them back to its winner's end. The commit's
+// metadata still names the id.
+int64_t GroupMember::StoredOffset(const wire::OffsetFetchResponse::Partition& found) const {
+  const MetadataImage& image = cluster_->image();
+  const std::optional<TopicInfo> topic = image.FindTopic(kPermanentTopic);
+  const bool was_cut = topic.has_value() && metadata::LossesOf(image).LastEpoch({topic->id, partition_}) >= 0;
+  const std::vector<RecordId> named = MarkersIn(found.metadata.value_or(""));
+  return was_cut && !named.empty() ? named.front() : found.committed_offset;
+}
+
 void GroupMember::CheckCommitted(int coordinator, PartitionHistory* log) {
   wire::OffsetFetchRequest request;
   request.group_id = kGroup;
@@ -87,7 +98,7 @@ void GroupMember::CheckCommitted(int coordinator, PartitionHistory* log) {
         if (!Succeeded(found.error_code)) return;
         const auto last = std::find_if(acknowledged_.rbegin(), acknowledged_.rend(),
                                        [this](RecordId id) { return !ledger_->IsExcused(id); });
-        if (last != acknowledged_.rend() && found.committed_offset < int64_t{*last}) {
+        if (last != acknowledged_.rend() && StoredOffset(found) < int64_t{*last}) {
           cluster_->report().Violate(
               "commit-stands",
               absl::StrCat("the group committed offset ", *last, ", but OffsetFetch returns ", found.committed_offset));

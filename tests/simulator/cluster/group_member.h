@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "simulator/cluster/ledger.h"
+#include "wire/messages/group_offsets.h"
 
 namespace quorate::cluster_simulator {
 
@@ -30,6 +31,7 @@ class GroupMember {
   void Send(int broker, const Request& request, int16_t version, absl::Duration timeout, Done done);
   void Join(int coordinator);
   void Sync(int coordinator);
+  [[nodiscard]] int64_t StoredOffset(const wire::OffsetFetchResponse::Partition& found) const;
   void CheckCommitted(int coordinator, PartitionHistory* log);
   void Commit(int coordinator, PartitionHistory* log);
   bool Succeeded(int16_t error);

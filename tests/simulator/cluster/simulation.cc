@@ -10,6 +10,7 @@
 #include "cluster/reports/broker_probes.h"
 #include "simulator/cluster/directory_moves.h"
 #include "simulator/cluster/disasters.h"
+#include "simulator/cluster/empty_partitions.h"
 #include "simulator/cluster/events.h"
 #include "simulator/cluster/far_cluster.h"
 #include "simulator/cluster/fencing.h"
@@ -48,6 +49,7 @@ class Simulation {
         shards_(&cluster_, &ledger_, &events_),
         moves_(&cluster_, &ledger_),
         hosted_(&cluster_),
+        empty_(&cluster_, &ledger_),
         report_(cluster_.report()) {}
   ~Simulation() { cluster_.Stop(); }
 
@@ -86,6 +88,7 @@ class Simulation {
     }
     fleet.Heal();
     if (has_kafka) RunPhases({&Simulation::Recover, &Simulation::CheckProgress});
+    Admin(&cluster_, &ledger_).ConfirmLossyElections();
     if (!report_.failed()) CheckFleet(cluster_, fleet);
   }
 
@@ -102,6 +105,7 @@ class Simulation {
     const bool holds = cluster_.Await(
         [&] {
           if (faulty_node_ == 0) events_.Supervise();
+          empty_.GiveUpLostRecords();
           last = problem();
           return last.empty();
         },
@@ -222,6 +226,7 @@ class Simulation {
 
   void CheckVolumes() {
     if (!cluster_.plan().hits_metadata || !RequireWholeQuorum()) return;
+    Admin(&cluster_, &ledger_).ConfirmLossyElections();
     CheckHealthyCluster(cluster_, ledger_, workload_, kRecoveryLimit);
   }
 
@@ -569,6 +574,7 @@ class Simulation {
   ShardTopics shards_;
   DirectoryMoves moves_;
   HostedConsumers hosted_;
+  EmptyPartitions empty_;
   Report& report_;
   MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before its fault began
   // The id of the node that CheckLastingFault keeps faulty, or that ReadEveryReplica shut down last. 0 means no node.

@@ -140,6 +140,19 @@ class KafkaAdminClient final : public Recognizable<KafkaAdminClient, AdminClient
     for (const auto& host : response->hosts) placement.declared_topics[NodeId(host.broker_id)] = host.topics;
     return placement;
   }
+  Results<PartitionName> ConfirmElections(const std::optional<std::vector<PartitionName>>& partitions) override {
+    wire::ConfirmElectionsRequest request;
+    request.all = !partitions.has_value();
+    for (const PartitionName& name : partitions.value_or(std::vector<PartitionName>()))
+      request.partitions.push_back({name.topic, name.partition});
+    for (std::vector<PartitionName> confirmed;;) {
+      const auto step =
+          cluster_.Send<wire::ConfirmElectionsResponse>(request, Route::Controller(), Effect::kIdempotent);
+      if (!step.ok()) return step.status();
+      for (const auto& each : step->confirmed) confirmed.push_back({each.topic, each.partition});
+      if (!step->more) return confirmed;
+    }
+  }
   absl::StatusOr<int32_t> RebalanceOwners() override {
     wire::RebalanceOwnersRequest request;
     request.forget = true;

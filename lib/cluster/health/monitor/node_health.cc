@@ -121,6 +121,7 @@ std::vector<HealthProblem> NodeHealth::ProblemsWithControllers(const NodeStatus&
     problems.push_back(MakeProblem("not_serving", std::move(idle)));
   if (dependencies_.member != nullptr && status.broker == BrokerState::kRunning)
     AppendProblems(dependencies_.member->topic_problems(*image), &problems);
+  AppendProblems(http::ProblemsOfElections(*image), &problems);
   const bool lacks_controllers = quorum.leader == kNoNode || !status.broker_problem.ok();
   if (lacks_controllers && !IsRegistrationRefused(status) && ServesWithoutControllers(status)) {
     for (HealthProblem& problem : problems) problem = OfSparePart(problem);
