@@ -56,6 +56,8 @@ QuorumTimeouts TimeoutsOf(const SimulationConfig& config, int64_t factor) {
 // The options that are the same for all nodes.
 QuorumOptions CommonOptionsOf(const SimulationConfig& config) {
   QuorumOptions options;
+  // Faults may take a voter away for good before the founding. This mode also has every run that the others allow.
+  options.founding = Founding::kMajority;
   options.auto_join = config.auto_join != 0;
   if (config.sessions > 0) options.sessions_max = static_cast<uint32_t>(config.sessions);
   options.snapshots.log_bytes = static_cast<uint64_t>(config.snapshot_log_bytes);

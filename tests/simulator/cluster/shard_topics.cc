@@ -42,6 +42,8 @@ void ShardTopics::Accompany(const Event& event) {
   std::vector<PartitionHistory> partitions = Partitions();
   if (partitions.empty()) return;
   Xoshiro random(~event.choice);
+  // Its name stays taken while a broker with a replica is down.
+  if (!cluster_->image().FindTopic(kReplicatedTopic).has_value()) return CreateTopic(kReplicatedTopic, random);
   PartitionHistory& partition = partitions[random.Below(partitions.size())];
   Machine& machine = cluster_->At(cluster_->AnyBroker());
   const uint64_t step = random.Below(24);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorum/recovery/backup_files.h"
+#include "simulator/cluster/store_recoveries.h"
 
 namespace quorate::cluster_simulator {
 
@@ -87,6 +88,7 @@ std::string StoreBackups::StepRestore(const std::string& mark) {
   const std::vector<PartitionId> ids = store_.Partitions();
   const std::string key(kRaftRestoreKey);
   if (ids.empty()) {
+    FreeTopicName(cluster_, store_);
     admin_.CreateTopicWith(kStoreTopic, static_cast<int32_t>(backup_.size()), 3,
                            {{std::string(kDataPlaneKey), "raft"}, {key, mark}});
     return "the topic can't be created";

@@ -210,6 +210,7 @@ class StoreEvents {
       const std::vector<PartitionId> ids = store_.Partitions();
       const auto is_deleted = [this](const PartitionId& id) { return store_.ledger().At(id).is_topic_deleted; };
       if (!ids.empty() && std::ranges::none_of(ids, is_deleted)) return "";
+      FreeTopicName(cluster_, store_);
       RecreateTopic();
       return "the topic can't be created again";
     });

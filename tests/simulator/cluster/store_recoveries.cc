@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/sharded_state/admin/desk_calls.h"
+#include "metadata/deleted_topics_section.h"
 #include "quorate/quorum_recovery.h"
 #include "simulator/cluster/admin.h"
 #include "wire/messages/quorum.h"
@@ -93,6 +94,7 @@ class CopyRecovery {
     store_.Require("recovers", [&] {
       if (!store_.Partitions().empty() && store_.Partitions() != old) return "";
       if (!store_.Partitions().empty()) admin_.DeleteTopic(kStoreTopic);
+      FreeTopicName(cluster_, store_);
       admin_.CreateTopicWith(kStoreTopic, Pick(random_, {1, 2}), 3, {{std::string(kDataPlaneKey), "raft"}});
       Pause({1000});
       return "the topic can't be created again";
@@ -263,6 +265,17 @@ Plan DrawRecoveriesPlan(uint64_t seed) {
 }
 
 void RecoverFromCopies(Cluster& cluster, Store& store, Xoshiro& random) { CopyRecovery(cluster, store, random).Run(); }
+
+void FreeTopicName(Cluster& cluster, Store& store) {
+  const metadata::DeletedTopicRecord* const deleted = metadata::FindDeletedTopic(store.image(), kStoreTopic);
+  if (deleted == nullptr) return;
+  for (const NodeId node : metadata::UnawareOf(*deleted, store.image())) {
+    if (!store.At(node.value()).is_gone()) continue;
+    wire::UnregisterBrokerRequest request;
+    request.broker_id = node.value();
+    AskInstance<wire::UnregisterBrokerResponse>(cluster, cluster.AnyBroker(), request);
+  }
+}
 
 void UnregisterLostInstances(Cluster& cluster, Store& store) {
   store.Require("recovers", [&] {

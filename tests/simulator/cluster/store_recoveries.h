@@ -13,6 +13,9 @@ Plan DrawRecoveriesPlan(uint64_t seed);
 // never. The recovery must keep every write that one of them has, and end in health.
 void RecoverFromCopies(Cluster& cluster, Store& store, Xoshiro& random);
 
+// The remedy for a deleted topic whose name stays taken: it unregisters the lost instances that had its replicas.
+void FreeTopicName(Cluster& cluster, Store& store);
+
 // Two steps of any recovery of the controllers.
 void UnregisterLostInstances(Cluster& cluster, Store& store);
 void ChooseAmongNamesakes(Cluster& cluster, Store& store);
