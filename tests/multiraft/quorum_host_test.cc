@@ -53,7 +53,7 @@ class Application {
   explicit Application(const Settings& settings) : host(QuorumHost::Open(settings.host).value()) {
     host->WatchGroups([this, prepare = settings.prepare, validate = settings.validate,
                        timeouts = settings.timeouts](const GroupEvent& event) {
-      if (event.kind == GroupEvent::Kind::kRemoved) return Delete(event.group).IgnoreError();
+      if (event.kind == GroupEvent::Kind::kRemoved) return Delete(event.group, event.generation).IgnoreError();
       const auto replica = std::make_shared<Replica>();
       if (prepare) prepare(event.group, *replica);
       GroupDependencies dependencies{.disk_state_machine = replica->database.get()};
@@ -78,9 +78,9 @@ class Application {
     const std::lock_guard<std::mutex> lock(mutex_);
     replicas_.erase(group);
   }
-  absl::Status Delete(const ClusterId& group) {
+  absl::Status Delete(const ClusterId& group, uint32_t generation = 0) {
     Close(group);
-    return host->DeleteGroup(group);
+    return host->DeleteGroup(group, generation);
   }
 
  private:
@@ -392,6 +392,28 @@ TEST_CASE("A group moves to a new host and back, is deleted, and is created agai
   CHECK(ReasonOf(hosts.host(1).CreateGroup(Shard(0), *ParseMembers(hosts.Members()))) == Reason::kRefused);
   hosts.Create(0, 1, /*generation=*/1);
   CHECK(Soon([&] { return hosts.Has(1, 0, "") && hosts.Has(2, 0, "") && hosts.Has(3, 0, ""); }));
+}
+
+TEST_CASE("A repeated DeleteGroup leaves the next generation alone", "[multiraft]") {
+  Hosts hosts(1);
+  hosts.Write(0, "a");
+  REQUIRE(Soon([&] { return hosts.Has(1, 0, "a") && hosts.Has(2, 0, "a") && hosts.Has(3, 0, "a"); }));
+  for (int id = 1; id <= 3; ++id) REQUIRE(hosts.running[id]->Delete(Shard(0), 0).ok());
+  CHECK(hosts.host(1).GenerationOf(Shard(0)) == std::nullopt);
+  CHECK(hosts.host(1).DeleteGroup(Shard(0), 0).ok());
+
+  hosts.Create(0, 1, /*generation=*/1);
+  hosts.Write(0, "b");
+  REQUIRE(Soon([&] { return hosts.Has(1, 0, "b") && hosts.Has(3, 0, "b"); }));
+  for (const uint32_t other : {0U, 2U}) CHECK(ReasonOf(hosts.running[1]->Delete(Shard(0), other)) == Reason::kRefused);
+  CHECK(hosts.host(1).GenerationOf(Shard(0)) == 1U);
+
+  hosts.running.erase(1);
+  hosts.Start(1);
+  CHECK(Soon([&] { return hosts.Has(1, 0, "b"); }));
+  // The watcher deletes the generation that its event names.
+  hosts.Move(0, NodeId(3), kNoNode);
+  CHECK(Soon([&] { return hosts.host(3).Groups().empty(); }));
 }
 
 TEST_CASE("A new host at a dead host's address gets its groups", "[multiraft][identity]") {

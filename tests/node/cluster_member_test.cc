@@ -126,7 +126,9 @@ TEST_CASE("Each topic's calls reach its own data plane, and a deleted topic stay
   RequireOk(member->Shutdown(absl::Seconds(60)));
 
   member = ReadyMember(mailer.Member(1, {jobs.Serves("jobs", 3), replicated}));
-  CHECK(Soon([&] { return jobs.owned == 3 && logs.owned == 2; }));
+  CHECK(Soon([&] { return jobs.owned == 3; }));
+  CHECK(logs.owned == 0);
+  CHECK_THAT(ProblemsText(*member), matchers::Contains("was deleted"));
 }
 
 TEST_CASE("Declared topics may together exceed one request", "[cluster_member]") {

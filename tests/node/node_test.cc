@@ -177,7 +177,7 @@ TEST_CASE("A request that waits for a leader is answered as soon as there is one
                                    [&](absl::StatusOr<Results> r) { answer = std::move(r); });
   cluster.executor().RunFor(absl::Seconds(2));
   CHECK_FALSE(answer.has_value());
-  REQUIRE(cluster.Start(2).ok());
+  for (const int id : {2, 3}) REQUIRE(cluster.Start(id).ok());
   REQUIRE(cluster.Await([&] { return answer.has_value(); }, absl::Seconds(5)));
   CHECK(answer->ok());
 }

@@ -398,6 +398,10 @@ TEST_CASE("M-113: SetVoters doesn't count a voter that has just died", "[quorum]
 
 TEST_CASE("RemoveVoter takes a bare id, also of a voter that never started", "[quorum]") {
   AnyMemberCluster cluster;
+  cluster.adjust = [adjust = cluster.adjust](QuorumOptions& options) {
+    adjust(options);
+    options.founding = Founding::kMajority;
+  };
   for (int id = GENERATE(2, 3); id > 0; --id) REQUIRE(cluster.Start(id).ok());
   cluster.Pass(absl::Seconds(10));
   CHECK(ReasonOf(cluster.RemoveVoter(cluster.AwaitLeader(), {NodeId(9)})) == Reason::kVoterNotFound);

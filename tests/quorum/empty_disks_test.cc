@@ -64,7 +64,7 @@ class EmptyDisks : public QuorumCluster {
     for (int id = 1; id <= count; ++id) voters.push_back({{NodeId(id)}, {At(id).endpoint}});
     return voters;
   }
-  void ListSeats(int count, Founding founding = Founding::kMajority) {
+  void ListSeats(int count, Founding founding = Founding::kDefault) {
     adjust = [this, count, founding](QuorumOptions& options) {
       options.initial_voters = Seats(count);
       options.bootstrap_servers.clear();
@@ -200,6 +200,7 @@ TEST_CASE("A damaged survivor takes no copy from a second founding", "[quorum]")
   cluster.Damage(1, "7654321");
   if (GENERATE(false, true)) cluster.DropStanding(1);
   for (const int id : {2, 3}) cluster.Wipe(id, /*keeps_directory_id=*/true);
+  cluster.adjust = [](QuorumOptions& options) { options.founding = Founding::kMajority; };
   cluster.Run({2, 3});
   for (const char* record : {"1234567", "2", "2"}) REQUIRE(cluster.Propose(cluster.AwaitLeader(), {record}).ok());
   cluster.Run({1});
@@ -245,9 +246,9 @@ TEST_CASE("A voter that answered before the founding completes a majority, altho
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).value().results.front() == "8");
 }
 
-TEST_CASE("With Founding::kAll an empty majority waits for the silent member", "[quorum]") {
+TEST_CASE("An empty majority waits for the silent member", "[quorum]") {
   EmptyDisks cluster(3);
-  cluster.ListSeats(3, Founding::kAll);
+  if (GENERATE(false, true)) cluster.ListSeats(3, GENERATE(Founding::kDefault, Founding::kAll));
   cluster.Run({1, 2});
   CHECK(cluster.StaysLeaderless());
   CHECK_THAT(cluster.Of(1).not_ready, Contains("no answer from " + cluster.At(3).endpoint.Address()));
@@ -256,6 +257,57 @@ TEST_CASE("With Founding::kAll an empty majority waits for the silent member", "
   cluster.CrashAll();
   cluster.Run({1, 2});
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+}
+
+TEST_CASE("An empty majority waits for the silent member also on a transport without the standing", "[quorum]") {
+  class Plain final : public Transport {
+   public:
+    explicit Plain(std::unique_ptr<Transport> inner) : inner_(std::move(inner)) {}
+    absl::Status Start(const TransportIdentity& self, PeerHandler* handler) override {
+      return inner_->Start(self, handler);
+    }
+    void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
+    void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
+    void Send(Message message) override { inner_->Send(std::move(message)); }
+    void Stop() override { inner_->Stop(); }
+
+   private:
+    const std::unique_ptr<Transport> inner_;
+  };
+  EmptyDisks cluster(3);
+  cluster.wrap_transport = [](std::unique_ptr<Transport> inner) { return std::make_unique<Plain>(std::move(inner)); };
+  cluster.Run({1, 2});
+  CHECK(cluster.StaysLeaderless());
+  cluster.Run({3});
+  CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+}
+
+TEST_CASE("With Founding::kMajority an empty majority founds alone", "[quorum]") {
+  EmptyDisks cluster(3);
+  cluster.ListSeats(3, Founding::kMajority);
+  cluster.Run({1, 2});
+  CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+}
+
+TEST_CASE("A founding doesn't wait for a bootstrap server that is no initial voter", "[quorum]") {
+  const int voters = GENERATE(1, 2);
+  EmptyDisks cluster(voters);
+  cluster.AddMember();
+  for (int id = 1; id <= voters; ++id) cluster.Run({id});
+  CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+}
+
+TEST_CASE("A longer list makes no second quorum while the first member is down", "[quorum]") {
+  EmptyDisks cluster(3);
+  cluster.ListSeats(1);
+  cluster.Run({1});
+  REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"7"}).ok());
+  cluster.Crash(1);
+  cluster.ListSeats(3);
+  cluster.Run({2, 3});
+  CHECK(cluster.StaysLeaderless());
+  cluster.Run({1});
+  CHECK(cluster.Await([&] { return cluster.At(2).machine->sum == 7 && cluster.At(3).machine->sum == 7; }));
 }
 
 TEST_CASE("With Founding::kNever empty members found no quorum, but join one", "[quorum]") {

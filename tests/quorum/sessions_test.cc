@@ -67,6 +67,7 @@ TEST_CASE("The least recently used session expires on every member", "[quorum]")
 
 TEST_CASE("No session opens until every voter has reported that it supports sessions", "[quorum]") {
   QuorumCluster cluster(3);
+  cluster.adjust = [](QuorumOptions& options) { options.founding = Founding::kMajority; };
   REQUIRE(cluster.Start(1).ok());
   REQUIRE(cluster.Start(2).ok());
   const int leader = cluster.AwaitLeader();

@@ -1,6 +1,7 @@
 // Writes and queries by key, on real threads and sockets. tests/service/key_router_test.cc has the retries.
 #include <array>
 #include <atomic>
+#include <filesystem>
 #include <future>
 #include <stdexcept>
 
@@ -13,7 +14,11 @@
 #include "node/test_cluster/test_security.h"
 #include "quorate/blocking.h"
 #include "quorate/cluster_member.h"
+#include "quorate/owner_client.h"
+#include "quorate/persistent_map.h"
 #include "quorate/proposal_client.h"
+#include "quorate/quorum_recovery.h"
+#include "quorate/raft_topics_admin.h"
 #include "quorate/record.h"
 #include "service/by_key/key_codec.h"
 #include "support/process.h"
@@ -46,6 +51,17 @@ struct Counts : StateMachine {
     const auto found = counts.find(std::string(record));
     if (found == counts.end()) return absl::NotFoundError("never written");
     return absl::StrCat(found->second);
+  }
+  absl::StatusOr<std::unique_ptr<SnapshotSource>> CaptureSnapshot() override {
+    PersistentMap<std::string, int> copy;
+    for (const auto& [record, count] : counts) copy[record] = count;
+    return SnapshotOf(copy, [](const std::string& record, int count) { return absl::StrCat(count, " ", record); });
+  }
+  absl::Status LoadSnapshot(SnapshotRecords& records, LogPosition /*position*/) override {
+    counts.clear();
+    while (const std::optional<absl::string_view> entry = records.Next().value())
+      counts[std::string(entry->substr(entry->find(' ') + 1))] = std::stoi(std::string(*entry));
+    return absl::OkStatus();
   }
   std::map<std::string, int> counts;
 };
@@ -159,6 +175,78 @@ TEST_CASE_METHOD(Counters, "An instance that restarts without controllers finds 
   CHECK(Shown(members[3]->Write("counts", "a", "a", {kPatience})) == "1");
   members[1].reset();
   CHECK(Shown(Open(outsider()).Write("counts", "a", "a", {absl::Seconds(20)})) == "2");
+}
+
+TEST_CASE_METHOD(Counters, "Clients keep their cluster when it is founded again, and follow its recovery",
+                 "[keyed_calls]") {
+  const auto run = [this](const char* directory, const char* name = "counters") {
+    ClusterMemberOptions options = Options(1, 1);
+    options.cluster_name = name;
+    options.storage.path = dir / directory;
+    RequireOk(Open(std::move(options)).WaitUntilReady(kPatience));
+  };
+  run("first");
+  const auto client = ProposalClient::Create({.servers = {controller}, .topic = "counts"}).value();
+  const auto admin = AdminClient::CreateTcp({.servers = {controller}, .timeout = kPatience}).value();
+  const auto owners =
+      OwnerClient::CreateTcp({.servers = {controller}, .topic = "counts", .timeout = kPatience}).value();
+  REQUIRE(Shown(WriteFrom(*client, "a")) == "1");
+  RequireOk(admin->ListTopics().status());
+
+  run("second", GENERATE("counters", "others"));
+  CHECK_FALSE(client->WriteByKey("a", "a", {absl::Seconds(2)}).ok());
+  CHECK(ReasonOf(admin->DeleteTopics({"counts"}).status()) == Reason::kWrongCluster);
+  CHECK(ReasonOf(owners->Refresh()) == Reason::kWrongCluster);
+  CHECK(Shown(members[1]->Write("counts", "a", "a", {kPatience})) == "1");
+
+  members[1].reset();
+  RequireOk(FormNewQuorum({.path = dir / "first", .segment_bytes = 8 << 20}).status());
+  run("first");
+  CHECK(Shown(WriteFrom(*client, "a")) == "2");
+  RequireOk(admin->ListTopics().status());
+  RequireOk(owners->Refresh());
+}
+
+TEST_CASE_METHOD(Counters, "A client by key follows its topic's restore into a new cluster", "[keyed_calls]") {
+  const auto admin = [this] {
+    return AdminClient::CreateTcp({.servers = {members[1]->address()}, .timeout = kPatience}).value();
+  };
+  RequireOk(Open(Options(1, 1)).WaitUntilReady(kPatience));
+  const auto client = ProposalClient::Create({.servers = {controller}, .topic = "counts"}).value();
+  REQUIRE(Shown(WriteFrom(*client, "a")) == "1");
+  RequireOk(BackUpTopic(*admin(), "counts", dir / "backup").status());
+  members[1].reset();
+  std::filesystem::remove_all(dir / "1");
+
+  RequireOk(Open(Options(1, 1)).WaitUntilReady(kPatience));
+  RequireOk(admin()->DeleteTopics({"counts"}).value().at(0).status);
+  // The restart doesn't bring the topic back.
+  RequireOk(Open(Options(1, 1)).WaitUntilReady(kPatience));
+  CHECK_FALSE(members[1]->node()->image()->FindTopic("counts").has_value());
+  RequireOk(RestoreTopic(*admin(), "counts", dir / "backup").status());
+  CHECK(Shown(ReadFrom(*client, "a")) == "1");
+}
+
+TEST_CASE_METHOD(Counters, "A deleted topic gets no successor while an instance has missed the deletion",
+                 "[keyed_calls]") {
+  Open(Options(1));
+  RequireOk(Open(Options(2, 1)).WaitUntilReady(kPatience));
+  REQUIRE(Shown(members[2]->Write("counts", "a", "a", {kPatience})) == "1");
+  RequireOk(members[2]->Shutdown(kPatience));
+  const auto admin = AdminClient::CreateTcp({.servers = {controller}, .timeout = kPatience}).value();
+  RequireOk(admin->DeleteTopics({"counts"}).value().at(0).status);
+  RequireOk(Open(Options(3, 1)).WaitUntilReady(kPatience));
+  const auto create = [&] {
+    return admin->CreateTopics({{"counts", 4, 1, {}, {{std::string(kDataPlaneKey), "raft"}}}}, false)
+        .value()
+        .at(0)
+        .status;
+  };
+  CHECK_THAT(create().ToString(), Contains("node 2 hasn't learned of the deletion"));
+
+  RequireOk(Open(Options(2, 1)).WaitUntilReady(kPatience));
+  RequireOk(create());
+  CHECK(Shown(members[2]->Write("counts", "a", "a", {kPatience})) == "1");
 }
 
 TEST_CASE_METHOD(Counters, "A worker without topics calls by key", "[keyed_calls]") {

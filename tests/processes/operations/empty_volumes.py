@@ -198,7 +198,6 @@ def two_empty_beside_survivor(nodes: Containers, snapshot: bool) -> None:
 
 
 def two_empty_demand_all_answers(nodes: Containers) -> None:
-    nodes.configure(ALL_ANSWERS)
     found(nodes)
     nodes.kill(1)
     nodes.wipe(2, 3)
@@ -209,7 +208,8 @@ def two_empty_demand_all_answers(nodes: Containers) -> None:
 
 
 def two_empty_while_survivor_is_silent(nodes: Containers, snapshot: bool) -> None:
-    """By default the two found a new cluster. The survivor must keep its files through any number of restarts."""
+    """The two may found a new cluster. The survivor must keep its files through any number of restarts."""
+    nodes.configure({"quorate.quorum.founding": "majority"})
     found_with_survivor(nodes, snapshot)
     old_epoch = int(nodes.quorum_status()["LeaderEpoch"])
     nodes.processes[1].send_signal(signal.SIGSTOP)
@@ -282,6 +282,19 @@ def growth_by_a_longer_list(nodes: Containers) -> None:
     await_topic(nodes, "orders", 2, 3)
 
 
+def growth_while_the_first_node_is_down(nodes: Containers) -> None:
+    nodes.settings[1]["controller.quorum.voters"] = f"1@{nodes.addresses[1]}"
+    nodes.start(1)
+    nodes.await_ready(1)
+    nodes.tool("topics", "--create", "--topic", "orders")
+    nodes.stop(1)
+    del nodes.settings[1]["controller.quorum.voters"]
+    nodes.start(2, 3)
+    require_no_leader(nodes, 2, 3)
+    nodes.start(1)
+    await_topic(nodes, "orders", *IDS)
+
+
 def volumes_replaced_in_turn(nodes: Containers) -> None:
     """An orchestrator takes the next volume as soon as the readiness probe succeeds."""
     # The leader keeps a lost voter's seat for some fetch timeouts. The broker is back sooner.
@@ -320,7 +333,8 @@ CASES: dict[str, Callable[[Containers], None]] = {
     case.__name__: case
     for case in (restart_during_catch_up, seed_returns_empty, seed_returns_empty_among_running_nodes,
                  two_empty_demand_all_answers, three_standalone_nodes, three_standalone_nodes_at_once,
-                 growth_by_a_longer_list, volumes_replaced_in_turn, one_boot_without_the_volume)
+                 growth_by_a_longer_list, growth_while_the_first_node_is_down, volumes_replaced_in_turn,
+                 one_boot_without_the_volume)
 } | {
     case.__name__ + suffix: partial(case, snapshot=bool(suffix))
     for case in (two_empty_beside_survivor, two_empty_while_survivor_is_silent) for suffix in ("", "_with_snapshot")
