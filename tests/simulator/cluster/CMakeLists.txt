@@ -1,5 +1,6 @@
 add_library(quorate_cluster_simulator STATIC
-  admin.cc application.cc cluster.cc consumer.cc copies.cc directory_moves.cc disasters.cc disk.cc events.cc fencing.cc
+  admin.cc application.cc cluster.cc consumer.cc copies.cc defaults.cc directory_moves.cc disasters.cc disk.cc
+  events.cc fencing.cc
   far_cluster.cc flawed_application.cc fleet.cc fleet_checks.cc group_member.cc hanging_calls.cc health.cc instance.cc
   key_ledger.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc operator.cc plan.cc producer.cc
   repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc

@@ -44,7 +44,8 @@ std::optional<Response> Admin::Call(int broker, const Request& request, int16_t 
 void Admin::CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random,
                         const std::map<std::string, std::string>& fixed) {
   config::Values settings = DrawTopicSettings(random);
-  settings["min.insync.replicas"] = absl::StrCat(std::min<int>(replicas, Pick(random, {1, 2, 2})));
+  if (replicas != kUnnamedFactor)
+    settings["min.insync.replicas"] = absl::StrCat(std::min<int>(replicas, Pick(random, {1, 2, 2})));
   settings["retention.ms"] = "-1";
   for (const auto& [key, value] : fixed) settings[key] = value;
   CreateTopicWith(name, partitions, replicas, {settings.begin(), settings.end()});
@@ -112,6 +113,12 @@ void Admin::ConfigureBrokers(const std::string& key, std::optional<std::string> 
   const int8_t operation = value.has_value() ? 0 : 1;
   request.resources = {{kBrokerResource, "", {{key, operation, std::move(value)}}}};
   Call<wire::IncrementalAlterConfigsResponse>(cluster_->AnyBroker(), request, 1);
+}
+
+void Admin::Cordon(int broker, bool is_cordoned) {
+  wire::IncrementalAlterConfigsRequest request;
+  request.resources = {{kBrokerResource, absl::StrCat(broker), {{"cordoned.log.dirs", 0, is_cordoned ? "*" : ""}}}};
+  Call<wire::IncrementalAlterConfigsResponse>(broker, request, 1);
 }
 
 void Admin::ConfirmRecovery() {

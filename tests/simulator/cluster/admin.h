@@ -14,6 +14,7 @@
 namespace quorate::cluster_simulator {
 
 inline constexpr char kMoveThrottle[] = "replica.alter.log.dirs.io.max.bytes.per.second";
+inline constexpr int16_t kUnnamedFactor = -1;  // Admin::CreateTopic then leaves min.insync.replicas unset too
 
 class Admin {
  public:
@@ -35,6 +36,8 @@ class Admin {
   void Reassign(const PartitionHistory& partition, std::optional<std::vector<int32_t>> replicas);
   // Sets the cluster-wide default of a broker setting. If `value` is nullopt, deletes the default.
   void ConfigureBrokers(const std::string& key, std::optional<std::string> value);
+  // A cordoned broker gets no new replicas.
+  void Cordon(int broker, bool is_cordoned);
   void ConfirmRecovery();
   void ConfirmLossyElections();
   // Deletes the records before the offset `below`, and returns Kafka's error code.

@@ -18,13 +18,15 @@ constexpr const char* kThrottledSides[] = {"leader", "follower"};
 
 void Events::CreateTopics() {
   Xoshiro random(cluster_->plan().seed + 1);
-  admin_.CreateTopic(kPermanentTopic, 2, static_cast<int16_t>(cluster_->plan().brokers()), random);
+  const Plan& plan = cluster_->plan();
+  admin_.CreateTopic(kPermanentTopic, 2, plan.has_defaults ? kUnnamedFactor : static_cast<int16_t>(plan.brokers()),
+                     random);
   CreateTopic(kChangingTopic, random);
 }
 
 void Events::CreateTopic(const std::string& name, Random& random) {
   const auto replicas = static_cast<int16_t>(std::min(cluster_->plan().brokers(), Pick(random, {1, 2, 3, 3})));
-  admin_.CreateTopic(name, Pick(random, {1, 2}), replicas, random);
+  admin_.CreateTopic(name, Pick(random, {1, 2}), cluster_->plan().has_defaults ? kUnnamedFactor : replicas, random);
 }
 
 void Events::Apply(const Event& event) {

@@ -122,7 +122,10 @@ void Ledger::RefreshElection(PartitionHistory* partition, const PartitionInfo& i
 
 void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& image) {
   const TopicId& topic = partition->id.topic;
-  partition->min_isr = std::stoi(Setting(image, topic, "min.insync.replicas", "1"));
+  const PartitionInfo info = *image.FindPartition(topic, partition->id.partition);
+  const bool has_three = info.replicas.size() - info.adding_replicas.size() >= 3;
+  partition->min_isr = std::stoi(Setting(image, topic, "min.insync.replicas", has_three ? "2" : "1"));
+  partition->had_min_isr |= image.TopicConfigs(topic).contains("min.insync.replicas");
   // A retention or compaction policy counts as active until every running node has seen its removal. A node that
   // restarts later may load older metadata that still has the policy. The ledger makes no exception for that
   // node: if it deletes records under the removed policy, the ledger reports a violation.
@@ -258,7 +261,16 @@ void Ledger::CheckCopies(RecordId id) {
     has_copy = true;
   }
   partition.lacks_whole_copy |= cluster_->IsDamaged(partition.name);
-  if (!has_copy) Excuse(id);
+  if (!has_copy && !MustSurvive(partition)) Excuse(id);
+}
+
+// It doesn't ask how many replicas the partition has, because that is part of the promise.
+bool Ledger::MustSurvive(const PartitionHistory& partition) const {
+  const Plan& plan = cluster_->plan();
+  const bool is_default = IsOrdinaryTopic(partition.topic) && partition.topic != kGrowingTopic &&
+                          !partition.has_moved && !partition.had_min_isr;
+  return plan.has_defaults && plan.brokers() == 3 && is_default && !was_recovered_ &&
+         partition.ever_impaired.size() <= 1;
 }
 
 void Ledger::Excuse(RecordId id) {
@@ -275,6 +287,7 @@ void Ledger::OnDataDestroyed(const Machine& machine, const std::string& only_par
     if (!only_partition.empty() && partition->name != only_partition) continue;
     if (std::ranges::count(partition->brokers, NodeId(machine.id())) == 0) continue;
     partition->impaired.insert(machine.id());
+    partition->ever_impaired.insert(machine.id());
     ForgetLogStart(partition);
     for (const RecordId id : partition->records) {
       if (records_[id].committed) CheckCopies(id);
@@ -339,7 +352,7 @@ void Ledger::OnRecovery() {
     if (!partition.has_moved) continue;
     for (int broker = 1; broker <= cluster_->plan().brokers(); ++broker) partition.impaired.insert(broker);
   }
-  cleanup_is_paused_ = true;
+  cleanup_is_paused_ = was_recovered_ = true;
   ++data_losses_;
 }
 

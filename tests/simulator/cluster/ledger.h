@@ -3,7 +3,8 @@
 // A committed record that goes missing is a violation, except in two cases:
 // * Retention, compaction or DeleteRecords may have deleted the record.
 // * The loss is "excused": faults destroyed every copy of the record, or an unclean election chose a leader without
-//   it. The excuse ends if a leader serves the record nevertheless.
+//   it. The excuse ends if a leader serves the record nevertheless. With the defaults and three brokers, the faults of
+//   one broker's disks excuse nothing.
 #ifndef QUORATE_TESTS_SIMULATOR_CLUSTER_LEDGER_H_
 #define QUORATE_TESTS_SIMULATOR_CLUSTER_LEDGER_H_
 
@@ -27,11 +28,14 @@ inline constexpr char kShareStateTopic[] = "__share_group_state";
 inline constexpr char kTransactionsTopic[] = "__transaction_state";
 inline constexpr char kOutputTopic[] = "output";
 inline constexpr char kCompactedTopic[] = "compacted";
+// These belong to Defaults. The second has the ordinary clients.
+inline constexpr char kHandOverTopic[] = "hand-over";
+inline constexpr char kGrowingTopic[] = "growing";
 
-// Returns false for the internal topics and the transactional clients' topics. The non-transactional clients and the
+// Returns false for the internal topics and those with clients of their own. The non-transactional clients and the
 // simulated operator use only the other topics.
 inline bool IsOrdinaryTopic(const std::string& topic) {
-  return !topic.starts_with("__") && topic != kOutputTopic && topic != kCompactedTopic;
+  return !topic.starts_with("__") && topic != kOutputTopic && topic != kCompactedTopic && topic != kHandOverTopic;
 }
 
 // A log start offset that a leader has reported, but that its followers may not have yet. As in Kafka, if that leader
@@ -67,7 +71,9 @@ struct PartitionHistory {
   RecordId loss_horizon = 0;      // the records below it were sent before the last excused loss
   bool lacks_whole_copy = false;  // only damaged replicas hold some record, so an operator may have to decide
   std::set<int> impaired;         // the brokers that have lost data, and aren't intact members of the ISR again yet
+  std::set<int> ever_impaired;
   bool has_moved = false;
+  bool had_min_isr = false;         // an operator has set min.insync.replicas
   int64_t log_start = 0;            // the highest log start offset that a client has seen
   int64_t committed_log_start = 0;  // no future leader may have a lower log start offset
   std::optional<PendingLogStart> pending_log_start;
@@ -145,6 +151,7 @@ class Ledger {
   void RefreshPolicies(PartitionHistory* partition, const MetadataImage& image);
   void RefreshElection(PartitionHistory* partition, const PartitionInfo& info, const MetadataImage& image);
   void CheckCopies(RecordId id);
+  [[nodiscard]] bool MustSurvive(const PartitionHistory& partition) const;
   void CheckOrder(const PartitionHistory& partition, RecordId id);
   void Excuse(RecordId id);
   bool IsInSync(const Machine& machine, const PartitionHistory& partition);
@@ -162,6 +169,7 @@ class Ledger {
   absl::Duration clock_lead_;
   std::set<int64_t> producer_ids_;
   bool cleanup_is_paused_ = false;
+  bool was_recovered_ = false;
 };
 
 }  // namespace quorate::cluster_simulator

@@ -146,6 +146,12 @@ std::vector<Mutant> AllMutants() {
        "a broker serves a request that was meant for another broker",
        stays_out,
        {IsDedicated, {{kSwapAddresses, lasts}}}},
+      {"B-91",
+       "without min.insync.replicas, the last of three replicas acknowledges alone",
+       loses,
+       {.suits = IsReplicated,
+        .events = {{kGracefulStop, lasts}, {kGracefulStop, lasts}, {kReplaceDisk}},
+        .has_defaults = true}},
       {"H-03",
        "a recovered quorum keeps its ISRs, and reuses epochs and producer ids",
        reuses,
@@ -235,6 +241,7 @@ std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
   Plan plan = focus.far ? DrawFarPlan(seed) : DrawBasicPlan(seed);
   if (focus.raft) plan = DrawRaftPlan(seed);
   if (focus.has_operator) plan = DrawOperatorPlan(seed);
+  if (focus.has_defaults) UseDefaults(&plan);
   if (!focus.suits(plan)) return std::nullopt;
   const std::vector<Event> drawn = std::exchange(plan.events, {});
   for (const Focus::Step& step : focus.events) {

@@ -29,6 +29,7 @@ struct Focus {
   bool far = false;           // the plans of --far, even without --focused
   bool raft = false;          // the plans of --raft
   bool has_operator = false;  // the plans of --operator
+  bool has_defaults = false;
 };
 
 struct Mutant {

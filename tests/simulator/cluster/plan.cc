@@ -78,6 +78,21 @@ void AddEnvironmentEvents(Plan* plan) {
   plan->transactions |= HasEvent(*plan, kStallRequests) && random.Below(2) == 0;
 }
 
+// Two brokers stop in order, and the third then loses its disk. The random events seldom do just that.
+void AddLossOfLastReplica(Plan* plan) {
+  using enum EventKind;
+  Xoshiro random(plan->seed * 0x9e3779b97f4a7c15 + 11);
+  if (plan->brokers() == 1 || random.Below(3) != 0) return;
+  const int last = 1 + static_cast<int>(random.Below(3));
+  plan->events.insert(
+      plan->events.begin(),
+      {{kGracefulStop, last % 3 + 1, random.Next(), PickMillis(random, {0, 1000})},
+       {Pick(random, {kGracefulStop, kGracefulStop, kCrash}), (last + 1) % 3 + 1, random.Next(),
+        PickMillis(random, {1000, 4000})},
+       {Pick(random, {kReplaceDisk, kReformatDisk}), last, random.Next(), PickMillis(random, {0, 1000})},
+       {kHeal, last, random.Next(), absl::Seconds(4)}});
+}
+
 // With the default timeouts, most of a run's work is the idle nodes' fetches and probes.
 void LengthenTimeouts(Plan* plan) {
   ApplySettings({{"controller.quorum.fetch.timeout.ms", "3000"},
@@ -180,6 +195,10 @@ Plan DrawPlan(uint64_t seed) {
   AddReassignments(&plan);
   AddMetadataEvents(&plan);
   AddEnvironmentEvents(&plan);
+  if (seed % 4 < 2) {
+    UseDefaults(&plan);
+    AddLossOfLastReplica(&plan);
+  }
   FitSettingsToEvents(&plan);
   return plan;
 }
@@ -299,6 +318,16 @@ Plan DrawOperatorPlan(uint64_t seed) {
   return plan;
 }
 
+void UseDefaults(Plan* plan) {
+  const NodeOptions defaults;
+  plan->has_defaults = true;
+  plan->options.properties.erase("quorate.quorum.founding");
+  plan->options.founding = defaults.founding;
+  plan->founding_needs_all = true;
+  plan->options.properties.erase("quorate.data.flush");
+  plan->options.broker.flush = defaults.broker.flush;
+}
+
 void AddShards(Plan* plan) {
   using enum EventKind;
   Xoshiro random(plan->seed * 0x9e3779b97f4a7c15 + 6);
@@ -401,7 +430,7 @@ std::string Describe(const Plan& plan) {
   static constexpr std::array<absl::string_view, 4> kShapes = {"single", "combined", "dedicated", "members"};
   static constexpr std::array<absl::string_view, 3> kSetups = {"", " auto-join", " static"};
   std::string text = absl::StrCat(
-      kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
+      kShapes[static_cast<size_t>(plan.shape)], plan.has_defaults ? " defaults" : "", plan.syncs() ? "" : " flush=none",
       plan.transactions ? " transactions" : "", plan.shards ? " shards" : "", plan.shares ? " shares" : "",
       plan.moves ? " moves" : "", plan.hosted ? " hosted" : "", plan.has_databases ? " databases" : "",
       plan.has_timers ? " timers" : "", kSetups[static_cast<size_t>(plan.voter_setup)],

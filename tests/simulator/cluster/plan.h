@@ -176,6 +176,8 @@ struct Plan {
   VoterSetup voter_setup = VoterSetup::kInitialControllers;
   bool founding_needs_all = false;  // quorate.quorum.founding=all
   bool hosted = false;              // each broker's process has a Consumer
+  // The topics' replication factor and min.insync.replicas, the founding and quorate.data.flush are left unset.
+  bool has_defaults = false;
   std::optional<Distance> distance;
 
   [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }
@@ -200,6 +202,8 @@ Plan DrawRaftPlan(uint64_t seed);
 void AddStoredState(Plan* plan);
 // Also sets `has_operator`. Each event is one of the operator's tasks, or an outage.
 Plan DrawOperatorPlan(uint64_t seed);
+// Sets `has_defaults`, and drops the settings that contradict it.
+void UseDefaults(Plan* plan);
 // Sets `shards`, and inserts the events.
 void AddShards(Plan* plan);
 // Sets `shares`, and draws the settings of share groups.

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "base/invariant.h"
 #include "cluster/reports/broker_probes.h"
+#include "simulator/cluster/defaults.h"
 #include "simulator/cluster/directory_moves.h"
 #include "simulator/cluster/disasters.h"
 #include "simulator/cluster/empty_partitions.h"
@@ -49,6 +50,7 @@ class Simulation {
         shards_(&cluster_, &ledger_, &events_),
         moves_(&cluster_, &ledger_),
         hosted_(&cluster_),
+        defaults_(&cluster_, &ledger_),
         empty_(&cluster_, &ledger_),
         report_(cluster_.report()) {}
   ~Simulation() { cluster_.Stop(); }
@@ -117,12 +119,15 @@ class Simulation {
   void Begin() {
     report_.Trace("SETTINGS " + absl::StrJoin(cluster_.plan().options.properties, " ", absl::PairFormatter("=")));
     Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
+    const bool checks_defaults = cluster_.plan().has_defaults && cluster_.plan().brokers() > 1;
+    if (checks_defaults) defaults_.CheckHandOvers([this] { EndFaults(); });
     events_.CreateTopics();
     shards_.Create();
     if (cluster_.plan().shares) workload_.shares().Start();
     if (cluster_.plan().hosted) hosted_.Start();
     workload_.set_traffic(true);
     cluster_.RunFor(absl::Seconds(1.5));
+    if (checks_defaults && cluster_.plan().seed % 3 == 0) defaults_.BeginGrowth();
     if (cluster_.plan().transactions) {
       workload_.transactions().Start();
       cluster_.RunFor(absl::Seconds(1));
@@ -264,6 +269,7 @@ class Simulation {
       }
       if (!info->adding_replicas.empty() || !info->removing_replicas.empty())
         return partition->name + " is still being reassigned";
+      if (defaults_.MustGrow(*partition, *info)) return partition->name + " hasn't grown with the cluster";
     }
     return "";
   }
@@ -574,6 +580,7 @@ class Simulation {
   ShardTopics shards_;
   DirectoryMoves moves_;
   HostedConsumers hosted_;
+  Defaults defaults_;
   EmptyPartitions empty_;
   Report& report_;
   MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before its fault began
