@@ -222,15 +222,13 @@ TEST_CASE("A worker follows the controllers over the application's transport", "
   CHECK(network->counters().sent > 0);
 }
 
-TEST_CASE("A member's readiness and min.insync.replicas follow the configured number of replicas", "[embedding]") {
+TEST_CASE("A member's readiness follows the configured number of replicas", "[embedding]") {
   const Shop shop;
   const auto with_two_replicas = [&](int size) {
     ClusterMemberOptions options = shop.Options(1, size);
     options.configure = [](NodeOptions& node) { node.default_replication_factor = 2; };
     return options;
   };
-  CHECK(node::PlanMember(shop.Options(1, 3)).value().node.properties.at("min.insync.replicas") == "2");
-  CHECK_FALSE(node::PlanMember(with_two_replicas(3)).value().node.properties.contains("min.insync.replicas"));
   ClusterMemberOptions by_property = shop.Options(1, 3);
   by_property.configure = [](NodeOptions& node) { node.properties["default.replication.factor"] = "2"; };
   const auto planned = node::PlanMember(std::move(by_property)).value();
@@ -312,7 +310,10 @@ TEST_CASE("A controller without kafka takes min.insync.replicas from the brokers
   std::vector<std::unique_ptr<ClusterMember>> brokers;
   for (const int id : {2, 3, 4}) {
     ClusterMemberOptions options = shop.Options(id);
-    options.configure = [](NodeOptions& node) { node.default_replication_factor = 3; };
+    options.configure = [](NodeOptions& node) {
+      node.default_replication_factor = 3;
+      node.properties["min.insync.replicas"] = "2";
+    };
     brokers.push_back(ClusterMember::Open(std::move(options)).value());
   }
   for (const auto& broker : brokers) REQUIRE(broker->WaitUntilReady(kLongWait) == absl::OkStatus());
@@ -382,7 +383,7 @@ TEST_CASE("A declared Kafka topic may take the default replicas, and needs a bro
     if (!has_kafka) options.kafka.reset();
     return node::PlanMember(std::move(options));
   };
-  CHECK(plan(DeclaredOrders(-1), true).value().topics.at(0).replicas == 3);
+  CHECK(plan(DeclaredOrders(-1), true).value().topics.at(0).replicas == -1);
   CHECK_THAT(plan(DeclaredOrders(3), false).status().ToString(), Contains("needs the option kafka"));
   CHECK_THAT(plan(DeclaredOrders(0), true).status().ToString(), Contains("replicas is 0"));
   DeclaredTopic wrong = DeclaredOrders(3);
@@ -441,21 +442,43 @@ TEST_CASE("A member's listener takes SASL from configure", "[embedding]") {
   CHECK_FALSE(AdminClient::Create({.servers = {member->address()}}).value()->ListTopics().ok());
 }
 
-TEST_CASE("A grown cluster isn't in sync while a topic has one replica unasked", "[embedding]") {
+size_t CopiesOf(ClusterMember& member, absl::string_view name) {
+  const MetadataImagePtr image = member.node()->image();
+  const std::optional<TopicInfo> topic = image->FindTopic(name);
+  return topic.has_value() ? image->FindPartition(topic->id, 0)->isr.size() : 0;
+}
+
+TEST_CASE("A grown cluster is in sync once its topics have grown, unless one replica is meant", "[embedding]") {
   const bool is_meant = GENERATE(false, true);
   const Shop shop;
   const auto first = ClusterMember::Open(shop.Options()).value();
   REQUIRE(first->WaitUntilReady(kLongWait) == absl::OkStatus());
   NewTopic topic{.name = "orders"};
-  if (is_meant) topic.configs["min.insync.replicas"] = "1";
+  if (is_meant) topic.replication_factor = 1;
   REQUIRE(CreateOn(first->node(), topic) == absl::OkStatus());
+  Order(first->node());
   const auto second = ClusterMember::Open(shop.Options(2)).value();
   REQUIRE(second->WaitUntilReady(kLongWait) == absl::OkStatus());
-  const auto has_verdict = [&] {
-    const absl::Status in_sync = second->WaitUntilInSync(absl::Seconds(1));
-    return is_meant ? in_sync.ok() : absl::StrContains(in_sync.message(), "orders has only one replica");
-  };
-  CHECK(testing::WaitUntil(has_verdict, kLongWait));
+  REQUIRE(second->WaitUntilInSync(kLongWait) == absl::OkStatus());
+  CHECK(CopiesOf(*second, "orders") == (is_meant ? 1u : 2u));
+}
+
+TEST_CASE("A declared topic with data takes a replica for each listed member", "[embedding][declared]") {
+  const Shop shop;
+  const auto make = [](const auto&) { return ReplicaMachine(std::make_unique<Counter>()); };
+  std::vector<std::unique_ptr<ClusterMember>> members;
+  for (const int id : {1, 2, 3}) {
+    ClusterMemberOptions options = shop.Options(id, 3);
+    options.topics = {{.name = "carts", .partitions = 1, .state_machines = make},
+                      {.name = "orders", .partitions = 1, .kind = TopicKind::kRecords}};
+    members.push_back(ClusterMember::Open(std::move(options)).value());
+  }
+  ClusterMember& first = *members.front();
+  REQUIRE(first.WaitUntilReady(kLongWait) == absl::OkStatus());
+  const MetadataImagePtr image = first.node()->image();
+  for (const char* name : {"carts", "orders"})
+    CHECK(image->FindPartition(image->FindTopic(name).value().id, 0)->replicas.size() == 3);
+  CHECK(testing::WaitUntil([&] { return first.Problems().empty(); }, kLongWait));
 }
 
 TEST_CASE("A sole replica can't be spared before one of its new replicas has caught up", "[embedding]") {

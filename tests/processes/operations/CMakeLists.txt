@@ -39,7 +39,7 @@ set(far ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/far_brokers.py $<TARGET_FILE:qu
 add_test(NAME operations_far_brokers COMMAND ${far} 5 30 150)
 add_test(NAME operations_far_brokers_long COMMAND ${far} 30 30 150)
 list(APPEND tests operations_far_brokers operations_far_brokers_long)
-foreach(script commands dual_stack kafka_inputs key_sets lost_identity machines queues start_topics)
+foreach(script commands default_replicas dual_stack kafka_inputs key_sets lost_identity machines queues start_topics)
   add_test(NAME operations_${script} COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py $<TARGET_FILE:quorate>)
   list(APPEND tests operations_${script})
 endforeach()

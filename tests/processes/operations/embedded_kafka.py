@@ -81,6 +81,7 @@ def check_founding(shop: Shop) -> None:
     shop.order(3)
     shop.await_stored()
     topic = shop.tool("topics", "--describe", "--topic", "orders")
+    topic += shop.tool("configs", "--describe", "--all", "--topic", "orders")
     require("ReplicationFactor: 3" in topic and "min.insync.replicas=2" in topic, f"the defaults are wrong: {topic}")
 
 
