@@ -87,6 +87,14 @@ class Single(Nodes):
         count = re.compile(f'kind="{kind}"}} [1-9]')
         wait_until(f"the metrics have {kind}", lambda: bool(count.search(self.get("/metrics")[1])), NOTICE_S)
 
+    def follow_remedy(self, kind: str, cause: str) -> None:
+        """Runs the command that health prints, which must name one partition."""
+        self.await_problem(kind, cause, "quorate leader-election")
+        command = [self.program, "health", "--bootstrap-server", self.servers]
+        printed = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False).stdout
+        (words,) = re.findall(rf"^{kind}: .* quorate (leader-election [^,]* --partition \d+)", printed, re.MULTILINE)
+        self.tool(*words.split())
+
     def await_health(self) -> None:
         self.tool("health", "--wait", NOTICE_S)
 
@@ -390,6 +398,8 @@ def lost_directory(nodes: Single) -> None:
             nodes.start(4)
             nodes.wait_until_ready()
             nodes.await_problem("replicas_lost", "of alone-0 has", f"delete the list {first}/lost-replicas")
+        nodes.follow_remedy("partitions_offline", "alone-0")
+        nodes.follow_remedy("lossy_election", "alone-0")
         (first / "lost-replicas").unlink()
         nodes.await_health()
 
