@@ -95,6 +95,8 @@ absl::Status KafkaPlane::Open() {
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
   const std::string& home = given_.options->metadata_dir();
+  absl::Status suspected = SuspectReplicasOfUnnamed(*journal_, records->emptied.size(), given_.files, home);
+  if (!suspected.ok()) return suspected;
   std::set<std::string> ids;
   for (const LogDirs::Directory& directory : directories_) ids.insert(directory.id.ToString());
   lost_ = std::make_shared<LostReplicas>(given_.files, home, records->is_blank, *journal_, ids);

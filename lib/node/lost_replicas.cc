@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -80,6 +81,21 @@ absl::Status SuspectReplicasOf(const GivenUpDirectory& directory, FileSystem* fi
 
 absl::Status SuspectAllReplicas(FileSystem* files, const std::string& metadata_path) {
   return AddLines(files, metadata_path, absl::StrCat(kAllSuspectLine, "\n"));
+}
+
+absl::Status SuspectReplicasOfUnnamed(const journal::Journal& journal, size_t emptied, FileSystem* files,
+                                      const std::string& metadata_path) {
+  const std::vector<journal::DirectoryState> directories = journal.Directories();
+  journal::Proof newest;
+  size_t blank = 0;
+  for (const journal::DirectoryState& directory : directories) {
+    if (directory.proof.broker_epoch > newest.broker_epoch) newest = directory.proof;
+    if (directory.status.ok() && directory.proof.broker_epoch < 0 && directory.partitions.empty()) ++blank;
+  }
+  const bool is_replaced =
+      blank > 0 && newest.broker_epoch >= 0 && directories.size() - blank + emptied < newest.directories;
+  if (!is_replaced || absl::StrContains(ReadLostReplicas(files, metadata_path), "?gone ")) return absl::OkStatus();
+  return SuspectAllReplicas(files, metadata_path);
 }
 
 LostReplicas::LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank, const journal::Journal& journal,

@@ -53,6 +53,11 @@ class MountedBrokers : public RecordsCluster {
     return sample != nullptr && sample->value > 0;
   }
 
+  void Format(int id, const std::string& path) {
+    DirectoryIdentity identity = At(id).identity;
+    identity.directory_id = DirectoryId(Uuid(9, ++directories_));
+    REQUIRE(FormatDirectory(&At(id).files, path, identity).ok());
+  }
   // Stops all brokers of "orders", and starts them after `change`.
   void RollOut(absl::FunctionRef<void(int)> change) {
     for (const NodeId id : brokers_) {
@@ -118,9 +123,7 @@ class MountedBrokers : public RecordsCluster {
   static wire::FindCoordinatorRequest FindGroup() { return {"", 0, {"billing"}}; }
   void FormatVolume(int id) {
     if (!At(id).options.metadata_log_dir.empty()) At(id).options.log_dirs = {"/records"};
-    DirectoryIdentity identity = At(id).identity;
-    identity.directory_id = DirectoryId(Uuid(9, ++directories_));
-    REQUIRE(FormatDirectory(&At(id).files, At(id).options.log_dirs.front(), identity).ok());
+    Format(id, At(id).options.log_dirs.front());
   }
 
   ReplicaList brokers_;
@@ -143,6 +146,20 @@ TEST_CASE("Empty directories don't lead, and the partitions return with the righ
   CHECK(cluster.IsLed(1));  // it was never used
   CHECK(cluster.CountRecords() == 3);
   CHECK(cluster.Committed() == 3);
+}
+
+TEST_CASE("An empty directory doesn't lead beside an intact one, although the list of directories is gone with it") {
+  MountedBrokers cluster(1);
+  cluster.RollOut([&](int id) {
+    cluster.At(id).options.log_dirs.emplace_back("/second");
+    cluster.Format(id, "/second");
+  });
+  cluster.MountWrongVolumes();
+  cluster.RollOut([](int /*id*/) {});
+  REQUIRE_FALSE(cluster.IsLed(0));
+  cluster.MountRightVolumes();
+  CHECK(cluster.CountRecords() == 3);
+  CHECK(cluster.IsLed(1));
 }
 
 TEST_CASE("A group returns to the end of a lossy election's winner, and its later commits stand") {
