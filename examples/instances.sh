@@ -43,7 +43,6 @@ process.roles=$roles
 listeners=$listeners
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@127.0.0.1:$((port + 4)),2@127.0.0.1:$((port + 5)),3@127.0.0.1:$((port + 6))
-quorate.quorum.founding=all
 log.dirs=$dir/$1
 EOF
   serve "$1" 2>>"$dir/$1.log" &

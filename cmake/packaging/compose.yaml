@@ -14,8 +14,6 @@ x-variables: &variables
   CLUSTER_ID: quorate-compose
   KAFKA_PROCESS_ROLES: broker,controller
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@quorate-1:9093,2@quorate-2:9093,3@quorate-3:9093
-  # Two containers with empty volumes must not found a new cluster while the third is down.
-  KAFKA_QUORATE_QUORUM_FOUNDING: all
   KAFKA_LISTENERS: INNER://:19092,OUTER://:9092,CONTROLLER://:9093
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INNER:PLAINTEXT,OUTER:PLAINTEXT,CONTROLLER:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: INNER

@@ -54,7 +54,6 @@ absl::Status StartMember(const std::string& root, int id, CountingMember* member
   options.cluster_id = (*directory)->identity().cluster_id;
   options.self = {q::NodeId(id), (*directory)->identity().directory_id};
   for (int voter : {1, 2, 3}) options.initial_voters.push_back({{q::NodeId(voter)}, {SocketOf(voter)}});
-  options.founding = q::Founding::kAll;
   q::QuorumDependencies dependencies;
   dependencies.log = (*directory)->MakeLogStore();
   dependencies.election_state = (*directory)->MakeElectionStateStore();

@@ -58,7 +58,6 @@ absl::Status StartMember(int id, q::InProcessNetwork* network, q::Executor* disk
   options.cluster_id = *q::ParseClusterId("hello");  // the same on all: no stranger gets in
   options.self = {q::NodeId(id), q::NewDirectoryId(*q::SystemRandom())};
   for (int voter : {1, 2, 3}) options.initial_voters.push_back({{q::NodeId(voter)}, {AddressOf(voter)}});
-  options.founding = q::Founding::kAll;  // a new quorum begins only if all three are empty
   q::QuorumDependencies dependencies;
   dependencies.log = q::NewMemoryLogStore(disk);  // for files: DataDirectory::Open(…)->MakeLogStore()
   dependencies.election_state = q::NewMemoryElectionStateStore(disk);

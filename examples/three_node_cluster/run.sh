@@ -256,7 +256,6 @@ write_properties() {
 process.roles=broker,controller
 node.id=$id
 controller.quorum.voters=$controllers
-quorate.quorum.founding=all
 listeners=PLAINTEXT://localhost:${broker_ports[id - 1]},CONTROLLER://localhost:${controller_ports[id - 1]}
 advertised.listeners=PLAINTEXT://localhost:${broker_ports[id - 1]},CONTROLLER://localhost:${controller_ports[id - 1]}
 inter.broker.listener.name=PLAINTEXT

@@ -7,7 +7,6 @@
   "controller.listener.names" "CONTROLLER"
   "inter.broker.listener.name" "INTERNAL"
   "listener.security.protocol.map" (printf "CLIENT:%[1]s,EXTERNAL:%[1]s,INTERNAL:%[1]s,CONTROLLER:%[1]s" $protocol)
-  "quorate.quorum.founding" "all"
   "quorate.http.listener" ":9404"
   "log.dirs" "/var/lib/quorate" }}
 {{- $copies := min 3 .Values.replicas }}
