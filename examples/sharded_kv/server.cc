@@ -73,7 +73,7 @@ void TryToCreateTopic(q::Node& node) {
       .name = kTopic,
       .partitions = 12,
       .replication_factor = 3,
-      .configs = {{"quorate.data.plane", "replicated"}, {"quorate.lease.ms", "0"}, {"min.insync.replicas", "2"}}};
+      .configs = {{"quorate.data.plane", "replicated"}, {"quorate.lease.ms", "0"}}};
   node.CreateTopics({topic}, /*validate_only=*/false, absl::Seconds(5), [](const auto&) {});
 }
 

@@ -76,7 +76,8 @@ constexpr TopicRow kTopicRows[] = {
      ""},
     {Int("min.insync.replicas", kField<&TopicSettings::min_insync_replicas>, AtLeast(1),
          "With acks=all: records are accepted only while this many replicas are in sync.")
-         .Note("It is capped at the replica count; see [below](#dynamic-configuration)."),
+         .Note("It is capped at the replica count; see [below](#dynamic-configuration).")
+         .DefaultShownAs("`2` with three replicas or more, else `1`"),
      "min.insync.replicas"},
     {Boolean("unclean.leader.election.enable", kField<&NodeOptions::unclean_leader_election>,
              "Whether an out-of-sync replica may lead if no in-sync replica can. This can lose records.")

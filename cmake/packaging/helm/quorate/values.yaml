@@ -26,7 +26,7 @@ forceRestart: 0
 forceChange: 0
 
 # Further keys of server.properties, such as `num.partitions: 6`. A change restarts the pods one at a time.
-# A running cluster keeps its min.insync.replicas: change that with `quorate configs`. Quote numbers beyond 2^53.
+# A running cluster keeps a min.insync.replicas above 1: change that with `quorate configs`. Quote numbers beyond 2^53.
 config: {}
 
 storage:

@@ -10,11 +10,7 @@
   "quorate.http.listener" ":9404"
   "log.dirs" "/var/lib/quorate" }}
 {{- $copies := min 3 .Values.replicas }}
-{{- $defaults := dict "default.replication.factor" $copies
-  "offsets.topic.replication.factor" $copies
-  "transaction.state.log.replication.factor" $copies
-  "min.insync.replicas" (max 1 (sub $copies 1))
-  "transaction.state.log.min.isr" (max 1 (sub $copies 1))
+{{- $defaults := dict "transaction.state.log.min.isr" (max 1 (sub $copies 1))
   "initial.broker.registration.timeout.ms" 2147483647 }}
 
 {{- if .Values.tls.secret }}
