@@ -65,7 +65,7 @@ TEST_CASE("A misspelt restriction is refused with its line; one of Kafka's witho
                                                                 Contains("ssl.client.aut") &&
                                                                 Contains("did you mean 'ssl.client.auth'?"));
   cluster.WriteConfig("node-1.properties", 1, cluster.data(1), "log.flush.scheduler.interval.ms=1000\n");
-  for (int id = 1; id <= 2; ++id) cluster.Start(id);
+  for (int id = 1; id <= 3; ++id) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2}));
   CHECK_THAT(ReadText(cluster.log(1)), Contains("node-1.properties:9") && Contains("log.flush.scheduler.interval.ms"));
 }
@@ -96,7 +96,7 @@ TEST_CASE("A directory or a port that is in use is refused, and its holder isn't
 }
 
 TEST_CASE("A node of another cluster is told so and stays out", "[cluster]") {
-  Cluster cluster;
+  Cluster cluster(3, 3, "quorate.quorum.founding=majority\n");
   for (int id = 1; id <= 2; ++id) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2}));
   // The third node was formatted by mistake with an id of its own.
