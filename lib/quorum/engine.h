@@ -165,6 +165,7 @@ class Engine final {
   // ProposeOnStrand may use the disk's reserve. Its caller asks here first for records that shouldn't.
   [[nodiscard]] absl::Status CheckRoomOutsideReserve() const { return calls_.CheckRoom(0, /*frees_space=*/false); }
   [[nodiscard]] absl::Status CheckServesReads() const { return quorum::CheckServesReads(context_); }
+  [[nodiscard]] bool is_outvoted() const { return context_.flaw == StateFlaw::kDiffers; }  // from any thread
   void Applied(Offset end) { feed_.Applied(end); }
   void Progressed() { feed_.Progressed(); }
   void Reached(Offset end) { feed_.Reached(end); }

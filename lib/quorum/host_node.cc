@@ -339,7 +339,9 @@ void HostNode::ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) {
   engine_->read_watch().Begin(apply_);
   apply_->Post([this, read = std::move(read)]() mutable {
     --stale_reads_;
-    CallHost("a stale read", [&] { std::exchange(read, nullptr)(applier_.position()); });
+    // An outvoted state isn't merely old: no prefix of the log may lead to it (M-160).
+    const LogPosition shown = engine_->is_outvoted() ? LogPosition{Epoch(), kNoOffset} : applier_.position();
+    CallHost("a stale read", [&] { std::exchange(read, nullptr)(shown); });
     engine_->read_watch().End();
   });
 }

@@ -194,6 +194,8 @@ void Clients::Send(size_t index, absl::Duration timeout) {
       return;
     case ClientCall::Kind::kReadStale:
       process->ReadStale([this, index, &node](LogPosition position) {
+        if (position.end == kNoOffset)
+          return Complete(index, MakeError(Reason::kRefused, Outcome::kNotApplied, "the stale read was refused"));
         if (Arrives(index)) {
           calls_[index].offset = position.end;
           calls_[index].epoch = position.epoch;
