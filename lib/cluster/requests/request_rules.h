@@ -138,6 +138,8 @@ struct RequestRules {
   // configuration.
   double (*mutations)(const Request&, const Response*, const MetadataImage& image,
                       const config::Values& file) = nullptr;
+  // Refuses the request if the static configuration of a node that it passes has turned it off.
+  absl::Status (*check_enabled)(const config::Values& file) = nullptr;
   // Runs on the active controller's node, before the request waits for its turn.
   void (*on_arrival)(ActiveController&, const Request&) = nullptr;
   RowFlags flags = {};
@@ -160,6 +162,9 @@ class TypedRow final : public Row {
   bool IsRepeatable(const void* request) const override { return rules_.repeatable(Typed(request)); }
   void Audit(const void* request, const void* response, AuditLines* lines) const override {
     rules_.audit(Typed(request), *static_cast<const Response*>(response), lines);
+  }
+  absl::Status CheckEnabled(const config::Values& file) const override {
+    return rules_.check_enabled == nullptr ? absl::OkStatus() : rules_.check_enabled(file);
   }
   double CountMutations(const void* request, const void* response, const MetadataImage& image,
                         const config::Values& file) const override {

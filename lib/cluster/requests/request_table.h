@@ -116,6 +116,7 @@ class Row {
   virtual bool IsRepeatable(const void* request) const = 0;
   // Only if `is_audited`.
   virtual void Audit(const void* request, const void* response, std::vector<std::string>* lines) const = 0;
+  virtual absl::Status CheckEnabled(const config::Values& file) const = 0;
   virtual double CountMutations(const void* request, const void* response, const MetadataImage& image,
                                 const config::Values& file) const = 0;
   // Only if `is_local`. Builds the response from the state of the node that received the request.

@@ -218,6 +218,7 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
     std::move(reply)(std::move(bad));
     return;
   }
+  if (absl::Status off = row.CheckEnabled(parts_.file); !off.ok()) return std::move(reply)(std::move(off));
   if (const int16_t level = row.Level(request.get()); level > 0) {
     const absl::string_view name = NameOfMethod(row.method);
     if (absl::Status early = metadata::RequireQuorateVersion(*Image(), level, name); !early.ok()) {

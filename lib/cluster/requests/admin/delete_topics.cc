@@ -11,6 +11,7 @@
 #include "cluster/requests/methods.h"
 #include "cluster/requests/request_rules.h"
 #include "cluster/requests/strict_parse.h"
+#include "config/option_fields.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "quorate/v1/admin.pb.h"
@@ -147,6 +148,12 @@ double PartitionsOfDeletedTopics(const controller::DeleteTopicsRequest& request,
   });
 }
 
+// The active controller knows only its own file, so the key would otherwise do nothing in a broker's.
+absl::Status CheckDeletionEnabled(const config::Values& file) {
+  if (config::BrokerNumber(file, "delete.topic.enable") != 0) return absl::OkStatus();
+  return MakeKafkaError(kafka_errors::kTopicDeletionDisabled, "Topics can't be deleted: delete.topic.enable is false.");
+}
+
 }  // namespace
 
 void AddDeleteTopics(RequestTable* table) {
@@ -156,7 +163,8 @@ void AddDeleteTopics(RequestTable* table) {
        .needs = &JudgeDeleteTopics,
        .decide = &controller::Controller::DeleteTopics,
        .audit = &AuditDeleteTopics,
-       .mutations = &PartitionsOfDeletedTopics});
+       .mutations = &PartitionsOfDeletedTopics,
+       .check_enabled = &CheckDeletionEnabled});
 }
 
 }  // namespace quorate::requests
