@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/endpoint_text.h"
 #include "base/utf8.h"
 #include "base/voter_check.h"
@@ -84,6 +85,7 @@ class Checker {
     CheckNumbers();
     CheckProperties();
     CheckAuthorizer();
+    CheckProtocolsInProperties();
     return std::move(problems_);
   }
 
@@ -101,6 +103,27 @@ class Checker {
     if (options_.rack.size() > limits::kRackNameBytesMax) {
       Problem("broker.rack", {}, "has ", options_.rack.size(), " bytes: at most ", limits::kRackNameBytesMax,
               " are allowed");
+    }
+  }
+
+  // Only fields secure a listener, so the node must not start open while its properties say otherwise.
+  void CheckProtocolsInProperties() {
+    const auto map = options_.properties.find("listener.security.protocol.map");
+    if (map == options_.properties.end()) return;
+    const std::vector<std::string> used = UsedListeners(options_);
+    for (const absl::string_view entry : absl::StrSplit(map->second, ',')) {
+      std::pair<std::string, std::string> named = absl::StrSplit(absl::AsciiStrToUpper(entry), ':');
+      absl::StripAsciiWhitespace(&named.first);
+      SecurityProtocol wanted = SecurityProtocol::kPlaintext;
+      SecurityProtocol actual = SecurityProtocol::kPlaintext;
+      if (std::ranges::count(used, named.first) == 0 ||
+          !ParseProtocol(absl::StripAsciiWhitespace(named.second), &wanted) ||
+          !FindSecurityProtocol(options_, named.first, &actual)) {
+        continue;
+      }
+      if (actual == wanted || wanted == SecurityProtocol::kPlaintext || actual == SecurityProtocol::kSaslSsl) continue;
+      Problem(map->first, {}, "has no effect among the properties, so the listener ", named.first, " would stay ",
+              ToString(actual), ": set security_protocols and security");
     }
   }
 
