@@ -19,6 +19,10 @@ struct Remark {
   absl::string_view text;
 };
 
+// If one of these is misspelt, its default deletes data that the operator meant to keep.
+constexpr absl::string_view kKeysThatKeepData[] = {"log.retention.ms", "log.retention.minutes", "log.retention.hours",
+                                                   "log.cleanup.policy", "delete.topic.enable"};
+
 // The warnings for Kafka keys that quorate ignores. A key gets the text of the first entry that matches it.
 constexpr Remark kRemarks[] = {
     {"controller.quorum.append.linger.ms", "has no effect: quorate doesn't wait to fill a batch"},
@@ -46,7 +50,9 @@ KeyVerdict Judge(absl::string_view key, absl::string_view value) {
   }
   const bool is_own = absl::StartsWith(key, kOwnKeys);
   if (const absl::string_view nearest = NearestKey(Resource::kBroker, key); !nearest.empty()) {
-    return {!is_own, absl::StrCat("is not known", is_own ? "" : ", and is ignored", "; did you mean '", nearest, "'?")};
+    const bool ignores = !is_own && std::ranges::count(kKeysThatKeepData, nearest) == 0;
+    return {ignores,
+            absl::StrCat("is not known", ignores ? ", and is ignored" : "", "; did you mean '", nearest, "'?")};
   }
   if (is_own) return {false, "is not known to this version: correct it, or take the line out"};
   for (const Remark& remark : kRemarks) {

@@ -3,8 +3,8 @@
 // Classifies a key in a configuration file. A server.properties written for Kafka should work unchanged, although it
 // may have many keys that mean nothing to quorate. Such a key is called foreign. Examples are a Kafka key that has no
 // effect here, a plugin's key, and a key that the file's author made up. A foreign key causes a warning. A likely typo
-// gets its own warning, which suggests the intended key. Two kinds of key cause an error: unknown quorate.* keys, and
-// access restrictions that quorate wouldn't enforce (security_keys.h).
+// gets its own warning, which suggests the intended key. Three kinds of key cause an error: unknown quorate.* keys,
+// likely typos of keys that keep data, and access restrictions that quorate wouldn't enforce (security_keys.h).
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_KAFKA_KEYS_H_
