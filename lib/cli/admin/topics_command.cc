@@ -228,6 +228,10 @@ absl::StatusOr<TopicSelection> Select(const TopicsArgs& args, AdminClient& admin
       selection.names = std::move(existing->names);
       std::sort(selection.names.begin(), selection.names.end());
     } else {
+      // An expression such as '.*' is meant for the user's topics. It must not cost all groups their progress.
+      std::erase_if(existing->names, [&](const std::string& name) {
+        return args.remove && IsInternalTopic(name) && std::ranges::count(patterns, name) == 0;
+      });
       absl::StatusOr<TopicSelection> matched = MatchTopics(patterns, existing->names);
       if (!matched.ok()) return matched.status();
       selection = *std::move(matched);
