@@ -47,6 +47,7 @@ absl::Status TargetCluster::Check() {
   absl::Status status = CheckAcls();
   if (status.ok()) status = CheckBrokers();
   if (status.ok()) status = FindNewTopics();
+  if (status.ok()) status = CheckNoneRevoked();
   if (status.ok()) status = CreateTopics(/*validate_only=*/true);
   if (status.ok()) status = CheckGroups(admin_, source_, brokers_);
   if (status.ok()) status = CopyQuotas(/*validate_only=*/true);
@@ -111,6 +112,26 @@ absl::Status TargetCluster::CheckAcls() {
   }
   if (all.size() <= limits::kAclsMax) return absl::OkStatus();
   return Bad(absl::StrCat("this cluster would have ", all.size(), " ACLs, but can have at most ", limits::kAclsMax));
+}
+
+// An earlier run may have copied a right that Kafka has revoked since. Nothing tells that ACL from one that an operator
+// has added here, so the command doesn't remove it.
+absl::Status TargetCluster::CheckNoneRevoked() {
+  const bool is_repetition = new_topics_.size() < source_.topics.size();
+  if (!source_.acls.has_value() || !is_repetition) return absl::OkStatus();
+  const auto present = admin_.DescribeAcls({});
+  if (!present.ok()) return present.status();
+  const std::set<AclBinding> in_kafka(source_.acls->begin(), source_.acls->end());
+  std::set<std::string> revoked;
+  for (const AclBinding& acl : *present) {
+    if (acl.permission == AclPermission::kAllow && !in_kafka.contains(acl))
+      revoked.insert(absl::StrCat(acl.principal, " on ", acl.resource_name));
+  }
+  if (revoked.empty()) return absl::OkStatus();
+  return Bad(absl::StrCat("this cluster grants rights that Kafka lacks, or has revoked since an earlier run: ",
+                          SomeNames(std::vector(revoked.begin(), revoked.end())),
+                          ". Remove them with quorate acls --remove, and repeat the command. To leave this cluster's "
+                          "ACLs as they are, add --skip-acls"));
 }
 
 absl::Status TargetCluster::CheckBrokers() {

@@ -38,6 +38,7 @@ class TargetCluster {
   absl::Status CheckAcls();
   absl::Status CheckBrokers();
   absl::Status FindNewTopics();
+  absl::Status CheckNoneRevoked();  // after FindNewTopics
   absl::Status CreateTopics(bool validate_only);
   absl::Status AwaitTopics(const BrokerVersions& broker);
   absl::Status CopySettings(const Settings& settings, ConfigResource::Type type, bool validate_only);
