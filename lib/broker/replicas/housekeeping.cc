@@ -131,7 +131,10 @@ journal::CompactionLimits Housekeeping::LimitsOf(const partition::Settings& sett
   limits.min_dirty_ratio = settings.min_cleanable_dirty_ratio;
   limits.min_lag = settings.min_compaction_lag;
   limits.max_lag = settings.max_compaction_lag;
-  limits.delete_retention = settings.delete_retention;
+  // The journal counts a tombstone's time from this broker's clock. If that is behind, its correction would end the
+  // time at once, and consumers would miss the deletion.
+  const int64_t wall_ms = context_->WallMs();
+  limits.delete_retention = settings.delete_retention + absl::Milliseconds(context_->StampMs(wall_ms) - wall_ms);
   limits.producer_expiration = ProducerExpiration(settings);
   limits.now_ms_max = context_->ExpiryMs();
   return limits;
