@@ -634,6 +634,11 @@ void Leading::CheckRound(Instant now, Effects* out) {
 // ---- Deletion of records ----
 
 void Leading::DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out) {
+  // A new leader's high watermark may lag, so "all records" would report success and leave committed ones.
+  if (offset == kNoOffset && !KnowsLatest()) {
+    out->finished.push_back({token, wire::kLeaderNotAvailable, kNoOffset});
+    return;
+  }
   if (offset == kNoOffset) offset = log_.high_watermark();
   if (offset > log_.high_watermark() || offset < Offset(0)) {
     out->finished.push_back({token, wire::kOffsetOutOfRange, kNoOffset});
