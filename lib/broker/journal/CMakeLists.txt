@@ -4,7 +4,7 @@ quorate_room(journal
           decompression_turn.cc
           catalog/append_times.cc catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc
           catalog/extent.cc catalog/partition_log.cc compaction/compaction_pass.cc compaction/compactor.cc
-          import/kafka_files.cc import/log_copy.cc
+          import/kafka_files.cc import/log_copy.cc import/unsettled_writes.cc
           move/call_gate.cc move/log_draft.cc move/move_marks.cc move/mover.cc move/source_log.cc
           segments/bad_blocks.cc segments/damage_tracker.cc segments/log_reader.cc segments/log_segment.cc
           segments/direct_io_appender.cc segments/direct_writer.cc

@@ -1,19 +1,24 @@
 #include "node/transfer/import_checks.h"
 
 #include <cstdint>
+#include <filesystem>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "broker/coordinator/coordinators.h"
 #include "broker/journal/catalog/partition_log.h"
 #include "broker/journal/errors.h"
 #include "broker/journal/file_names.h"
 #include "broker/journal/import/kafka_files.h"
+#include "broker/journal/import/unsettled_writes.h"
 #include "broker/journal/segments/partition_directories.h"
 #include "config/option_fields.h"
 #include "quorate/migration.h"
 #include "quorate/system.h"
+#include "storage/identity_files.h"
+#include "storage/layout.h"
 
 namespace quorate::node {
 namespace {
@@ -24,6 +29,27 @@ bool HasKafkasTransactions(const MetadataImage& image) {
   const std::optional<TopicInfo> topic = image.FindTopic(broker::kTransactionsTopic);
   const std::optional<PartitionInfo> first = topic.has_value() ? image.FindPartition(topic->id, 0) : std::nullopt;
   return first.has_value() && first->leader_epoch > first->partition_epoch;
+}
+
+// Returns the harm if `directory` is a quorate broker's, and may lack records that are in that broker's journal.
+std::string HarmOfUnsettledSource(FileSystem* files, const std::string& directory) {
+  constexpr uint64_t kIdentityBytesMax = 1 << 16;
+  const std::filesystem::path source(std::string(absl::StripSuffix(directory, "/")));
+  const std::string parent = source.has_parent_path() ? source.parent_path().string() : ".";
+  const auto name = journal::ParseKafkaDirectoryName(source.filename().string());
+  const std::string identity_path = journal::JoinPath(parent, storage::kMetaPropertiesName);
+  const absl::StatusOr<std::string> text = storage::ReadFile(files, identity_path, kIdentityBytesMax);
+  const auto identity = text.ok() ? storage::ParseMetaProperties(*text, identity_path) : text.status();
+  if (!name.has_value() || !identity.ok()) return "";
+  const Uuid topic = journal::PartitionDirectories(files, "").TopicOf(directory).value_or(Uuid());
+  const absl::StatusOr<bool> is_unsettled =
+      journal::HasUnsettledWrites(files, parent, identity->directory_id, {topic, name->second});
+  if (is_unsettled.ok() && !*is_unsettled) return "";
+  const std::string cause =
+      is_unsettled.ok() ? "its node wasn't stopped gracefully"
+                        : absl::StrCat("the journal beside it is unreadable: ", is_unsettled.status().message());
+  return absl::StrCat(directory, " may lack its newest records, because ", cause,
+                      ". Restore that node where it can't reach its cluster, and stop it with SIGTERM");
 }
 
 }  // namespace
@@ -57,6 +83,9 @@ absl::Status ImportChecks::CheckTarget() {
   if (IsKafkaRunning(node_.files(), journal::JoinPath(job_.directory, ".."))) {
     warnings_.push_back(absl::StrCat("a Kafka broker is running on ", job_.directory,
                                      ", so the import may lack its latest records and deletions"));
+  }
+  if (const std::string harm = HarmOfUnsettledSource(node_.files(), job_.directory); !harm.empty()) {
+    if (absl::Status refused = RefuseUnlessForced(harm); !refused.ok()) return refused;
   }
   if (const std::string harm = HarmOfOtherTopic(node_, replica_, job_.directory); !harm.empty())
     return RefuseUnlessForced(harm);
