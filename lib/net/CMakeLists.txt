@@ -1,7 +1,7 @@
 # net: one listening port for several protocols, told apart by their first bytes; connection limits; TLS.
 quorate_room(net
   SOURCES accept_loop.cc connection_registry.cc resolver.cc sniffer.cc sockets.cc tls_session.cc
-  COLD_SOURCES certificates.cc jks.cc key_store.cc listen_check.cc local_address.cc member_check.cc own_keys.cc
+  COLD_SOURCES certificates.cc current_trust.cc jks.cc key_store.cc listen_check.cc local_address.cc member_check.cc own_keys.cc
           principal_mapper.cc tls_context.cc
   DEPENDS quorate::base quorate::system
   PRIVATE_DEPENDS OpenSSL::SSL OpenSSL::Crypto PkgConfig::LIBRE2 Threads::Threads)

@@ -416,6 +416,7 @@ std::vector<TlsContext::Expiry> TlsContext::Expiries() const {
 
 absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewServerSession(bool http2) {
   ReloadIfChanged();
+  const uint64_t trust_version = trust_->version();  // before Current, so that no reload is missed
   const auto loaded = Current();
   if (!loaded.ok()) return loaded.status();
   const ClearsOpenSslErrors clears;
@@ -430,11 +431,15 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewServerSession(bool ht
   // Without a session id context, OpenSSL fails the handshake of a client that asks to resume a session.
   SSL_set_session_id_context(ssl, BytesOf("q"), 1);
   if (http2) SSL_set_ex_data(ssl, Http2Index(), ssl);
-  return TlsSession::Make(ssl, (*loaded)->mapper, /*admits_unknown=*/(*loaded)->client_auth == TlsClientAuth::kUnset);
+  auto session =
+      TlsSession::Make(ssl, (*loaded)->mapper, /*admits_unknown=*/(*loaded)->client_auth == TlsClientAuth::kUnset);
+  if (session.ok()) (*session)->Follow(trust_, trust_version);
+  return session;
 }
 
 absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewClientSession(const std::string& host, bool http2) {
   ReloadIfChanged();
+  const uint64_t trust_version = trust_->version();  // before Current, so that no reload is missed
   const auto loaded = Current();
   if (!loaded.ok()) return loaded.status();
   const ClearsOpenSslErrors clears;
@@ -449,7 +454,9 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewClientSession(const s
     return BadTlsOptions(absl::StrCat("OpenSSL refuses the client's certificate: ", TakeOpenSslError()));
   }
   if (http2) SSL_set_alpn_protos(ssl.get(), BytesOf(kAlpnHttp2), kAlpnHttp2.size());
-  return TlsSession::Make(ssl.release(), (*loaded)->mapper, /*admits_unknown=*/false);
+  auto session = TlsSession::Make(ssl.release(), (*loaded)->mapper, /*admits_unknown=*/false);
+  if (session.ok()) (*session)->Follow(trust_, trust_version);
+  return session;
 }
 
 // ---- Reloading -----------------------------------------------------------------------------------------------
@@ -479,6 +486,7 @@ absl::Status TlsContext::ReloadLocked(const TlsOptions& options) {
     options_.context = nullptr;
     loaded_ = loaded;
   }
+  trust_->Replace(std::shared_ptr<SSL_CTX>(*loaded, (*loaded)->context.get()));
   if (!log_sink_->Enabled(LogLevel::kInfo)) return absl::OkStatus();
   std::string line = "event=tls_reloaded";
   if (const X509* const certificate = ServerCertificateOf((*loaded)->own)) {

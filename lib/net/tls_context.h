@@ -1,7 +1,7 @@
 // File: net/tls_context.h
 //
 // The loaded keys, certificates and settings of one TlsOptions, for both accepted and dialled connections. A reload is
-// atomic, and open connections keep the settings with which they began.
+// atomic, and open connections keep the settings with which they began, unless their peer is no longer trusted.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_TLS_CONTEXT_H_
@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/mutex.h"
+#include "net/current_trust.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "quorate/tls.h"
@@ -87,6 +88,7 @@ class TlsContext {
   absl::Status ReloadLocked(const TlsOptions& options) QUORATE_REQUIRES(reload_mutex_);
 
   const std::shared_ptr<LogSink> log_sink_;
+  const std::shared_ptr<CurrentTrust> trust_ = std::make_shared<CurrentTrust>();
   std::atomic<bool> is_between_members_{false};
   std::atomic<bool> restricts_anonymous_;
 

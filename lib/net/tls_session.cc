@@ -14,6 +14,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
+#include "net/current_trust.h"
 #include "net/openssl.h"
 #include "net/principal_mapper.h"
 
@@ -223,6 +224,12 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsSession::Make(ssl_st* ssl, std::s
   return session;
 }
 
+void TlsSession::Follow(std::shared_ptr<const CurrentTrust> trust, uint64_t version) {
+  const MutexLock lock(mutex_);
+  trust_ = std::move(trust);
+  trust_version_ = version;
+}
+
 void TlsSession::Unread(std::string bytes) {
   unread_ = std::move(bytes);
   input_ = unread_;
@@ -261,6 +268,16 @@ absl::Status TlsSession::Identify() {
         absl::StrCat("no rule of ssl.principal.mapping.rules matches the subject '", ShownSubject(subject), "'"));
   }
   return absl::OkStatus();
+}
+
+// The error is that of a broken connection, because the peer may have a new certificate for the next one.
+void TlsSession::CheckStillTrusted() {
+  const uint64_t version = trust_ == nullptr ? 0 : trust_->version();
+  if (std::exchange(trust_version_, version) == version || !failure_.ok()) return;
+  const X509* const certificate = SSL_get0_peer_certificate(ssl_);
+  if (certificate == nullptr || is_unverified_ || trust_->Covers(ssl_)) return;
+  failure_ = absl::UnavailableError(absl::StrCat("TLS: the authority of the certificate '",
+                                                 ShownSubject(SubjectOf(certificate)), "' is no longer trusted"));
 }
 
 absl::Status TlsSession::Fail(bool in_handshake) {
@@ -319,6 +336,7 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
 }
 
 absl::StatusOr<size_t> TlsSession::Decrypt(absl::Span<char> first, absl::Span<char> second) {
+  CheckStillTrusted();
   if (!failure_.ok()) return failure_;
   ERR_clear_error();
   size_t total = 0;
@@ -346,6 +364,7 @@ absl::StatusOr<size_t> TlsSession::Decrypt(absl::Span<char> first, absl::Span<ch
 absl::StatusOr<absl::string_view> TlsSession::Encrypt(absl::Span<const absl::string_view> parts) {
   std::string& records = RecordsOfThread();
   const MutexLock lock(mutex_);
+  CheckStillTrusted();
   if (!failure_.ok()) return failure_;
   ERR_clear_error();
   records.assign(control_);

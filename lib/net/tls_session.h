@@ -27,6 +27,7 @@ struct ssl_st;
 
 namespace quorate::net {
 
+class CurrentTrust;
 class PrincipalMapper;
 
 // Errors are Unauthenticated if TLS itself failed, and Unavailable if the connection broke.
@@ -42,6 +43,10 @@ class TlsSession {
   ~TlsSession();
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
+
+  // Lets Read and Encrypt fail once `trust` no longer covers the peer. `version` is what it had when the session's
+  // settings were taken. TlsContext calls this.
+  void Follow(std::shared_ptr<const CurrentTrust> trust, uint64_t version);
 
   // Gives a server session the first bytes of the ClientHello, which the accept loop has already read from the socket.
   // Call it before Handshake.
@@ -72,6 +77,7 @@ class TlsSession {
 
   TlsSession(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper, bool admits_unknown);
   absl::Status Identify() QUORATE_REQUIRES(mutex_);
+  void CheckStillTrusted() QUORATE_REQUIRES(mutex_);
   absl::Status Fail(bool in_handshake) QUORATE_REQUIRES(mutex_);
   absl::StatusOr<size_t> Decrypt(absl::Span<char> first, absl::Span<char> second) QUORATE_REQUIRES(mutex_);
   bool WriteRecords(absl::string_view plain) QUORATE_REQUIRES(mutex_);
@@ -84,6 +90,8 @@ class TlsSession {
   Mutex mutex_;
   ssl_st* const ssl_ QUORATE_PT_GUARDED_BY(mutex_);
   absl::Status failure_ QUORATE_GUARDED_BY(mutex_);
+  std::shared_ptr<const CurrentTrust> trust_ QUORATE_GUARDED_BY(mutex_);
+  uint64_t trust_version_ QUORATE_GUARDED_BY(mutex_) = 0;  // the last one that has covered the peer
   // OpenSSL's callbacks use the fields below. The callbacks run only while mutex_ is held.
   int handshake_socket_ = -1;  // the socket while Handshake runs, otherwise -1
   size_t handshake_bytes_ = 0;
