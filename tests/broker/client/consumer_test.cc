@@ -501,7 +501,7 @@ TEST_CASE("Members share a topic, hand partitions over without rereading records
   Subscriber first(cluster, 1);
   REQUIRE(cluster.Await([&] { return first.Poll() == 3 && first.values.size() == 3; }));
   CHECK(ReasonOf(first.consumer->Assign({{"orders", 0}}, ReadFrom::End())) == Reason::kInvalidArgument);
-  Subscriber second(cluster, 2);
+  Subscriber second(cluster, 2, {.group_id = "g", .commit_last_poll = true});
   const auto poll_both = [&] { return first.Poll() * second.Poll(); };
   REQUIRE(cluster.Await([&] { return poll_both() == 2; }));
   send("b");

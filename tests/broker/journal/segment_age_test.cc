@@ -77,7 +77,7 @@ TEST_CASE("A move to another directory keeps the segments' ages", "[age]") {
   MovingLog log;
   SetClockYearsLater(&log.machine);
   log.Append();
-  log.machine.Settle();
+  log.machine.RunFor(absl::Seconds(15));
   log.journal().RaiseWatermark(kMoved, Offset(log.end));
   log.machine.clock.JumpWall(absl::Hours(2));
   REQUIRE(log.journal().Move(kMoved, kOtherPath) == absl::OkStatus());

@@ -271,6 +271,7 @@ TEST_CASE("A broker that starts days ahead keeps records, producers, offsets and
     CHECK(one.SendNow("orders", Sent{.producer = 7}.Build()).base_offset == (kept ? 0 : 1));
   };
 
+  one.machine.Settle();  // a record that a start takes from the journal counts as appended at that start
   one.Stop();
   one.channel = &second;
   one.machine.clock.JumpWall(kEightDays);
