@@ -227,16 +227,14 @@ absl::Status ProducerCore::CheckRecordLocked(const ProducerRecord& record, size_
 }
 
 absl::Status ProducerCore::AdmitLocked(size_t bytes, Producer::Done* done) {
-  const bool is_null = *done == nullptr;
+  if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done); !refused.ok()) {
+    return refused;
+  }
   // A plain pointer is enough, because the producer runs all callbacks before its end.
-  if (is_null) {
+  if (*done == nullptr) {
     *done = [unreported = unreported_.get()](const absl::StatusOr<RecordPosition>& result) {
       unreported->Note(result.status());
     };
-  }
-  if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done); !refused.ok()) {
-    if (is_null) *done = nullptr;
-    return refused;
   }
   sender_->budget().Charge(bytes);
   return absl::OkStatus();

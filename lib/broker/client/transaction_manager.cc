@@ -163,7 +163,10 @@ absl::Status TransactionManager::Admit(Producer::Done* done) {
   has_writes_ = true;
   ++records_in_flight_;
   *done = [weak = weak_from_this(), done = std::move(*done)](absl::StatusOr<RecordPosition> result) mutable {
-    if (const std::shared_ptr<TransactionManager> self = weak.lock()) self->OnRecordDone(result.status());
+    if (const std::shared_ptr<TransactionManager> self = weak.lock()) {
+      if (!done) self->unreported_->Note(result.status());  // before the transaction's end, which may take it back
+      self->OnRecordDone(result.status());
+    }
     if (done) std::move(done)(std::move(result));
   };
   return absl::OkStatus();
