@@ -15,6 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/blocking.h"
+#include "quorate/log_sinks.h"
 #include "quorate/proposal_client.h"
 #include "quorate/quorum_member.h"
 #include "quorate/system.h"
