@@ -84,7 +84,7 @@ PeersVerdict JudgeAsPeers(const TlsOptions& options, bool dials, const std::stri
   absl::Status status = check(*own.server.front(), X509_PURPOSE_SSL_SERVER);
   std::string principal;
   if (dials && options.client_auth != TlsClientAuth::kNone) {
-    if (ChecksClientPurpose(options.client_auth)) status.Update(check(*own.client, X509_PURPOSE_SSL_CLIENT));
+    if (RefusesBadCertificates(options.client_auth)) status.Update(check(*own.client, X509_PURPOSE_SSL_CLIENT));
     if (const auto mapper = PrincipalMapper::Parse(options.principal_mapping_rules); mapper.ok()) {
       if (const auto name = (*mapper)->Map(SubjectOf(own.client->certificate()))) principal = "User:" + *name;
     }

@@ -28,9 +28,9 @@ const X509* AuthorityOf(const KeyAndChain& own, const std::vector<CertificatePtr
 
 // Makes `store` trust `trusted`, or the system's authorities if `trusted` is empty. Returns false if OpenSSL fails.
 bool FillTrustStore(X509_STORE* store, const std::vector<CertificatePtr>& trusted);
-// Whether a listener refuses a client's certificate that isn't meant for clients. By default it doesn't, because
-// members may have certificates that allow only serverAuth.
-inline bool ChecksClientPurpose(TlsClientAuth client_auth) {
+// Whether a listener refuses a client with a bad certificate, such as one that isn't meant for clients. By default it
+// doesn't, because members may have certificates that allow only serverAuth.
+inline bool RefusesBadCertificates(TlsClientAuth client_auth) {
   return client_auth == TlsClientAuth::kRequested || client_auth == TlsClientAuth::kRequired;
 }
 // Returns X509_V_OK if `store` accepts `own` for `purpose`, such as X509_PURPOSE_SSL_SERVER. Otherwise returns

@@ -211,7 +211,7 @@ std::vector<TlsContext::Expiry> ExpiriesOf(const OwnKeys& own, const std::vector
   if (own.client != nullptr) used.push_back(own.client);
   std::vector<const X509*> links;
   std::vector<const X509*> authorities;
-  if (client_auth != TlsClientAuth::kNone) authorities = AuthoritiesOfClients(trusted);
+  if (RefusesBadCertificates(client_auth)) authorities = AuthoritiesOfClients(trusted);
   for (const KeyAndChain* const key : used) {
     for (const CertificatePtr& link : key->chain) links.push_back(link.get());
     if (const X509* const authority = AuthorityOf(*key, trusted)) authorities.push_back(authority);
@@ -264,7 +264,7 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
 bool TrustsItself(SSL_CTX* context, const OwnKeys& own, TlsClientAuth client_auth) {
   X509_STORE* const store = SSL_CTX_get_cert_store(context);
   if (own.all.empty() || VerifyOwn(store, *own.server.front(), X509_PURPOSE_SSL_SERVER) != X509_V_OK) return false;
-  return !ChecksClientPurpose(client_auth) || VerifyOwn(store, *own.client, X509_PURPOSE_SSL_CLIENT) == X509_V_OK;
+  return !RefusesBadCertificates(client_auth) || VerifyOwn(store, *own.client, X509_PURPOSE_SSL_CLIENT) == X509_V_OK;
 }
 
 bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
@@ -377,14 +377,14 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Loaded::Wi
     return BadTlsOptions(absl::StrCat(
         "with the new settings, this listener would refuse its own certificate. Add the certificate's authority to "
         "the trust store first. Also check that the certificate's extended key usage allows ",
-        ChecksClientPurpose(options.client_auth) ? "both serverAuth and clientAuth" : "serverAuth"));
+        RefusesBadCertificates(options.client_auth) ? "both serverAuth and clientAuth" : "serverAuth"));
   }
   loaded->serves = previous != nullptr && previous->serves;
   if (loaded->serves && SuitsServer(previous->own) && !SuitsServer(own)) {
     return BadTlsOptions("clients would refuse the new certificate: its key usage must allow serverAuth");
   }
 
-  loaded->expiries = ExpiriesOf(own, *trusted, loaded->client_auth);
+  loaded->expiries = ExpiriesOf(own, *trusted, options.client_auth);
   return std::shared_ptr<const Loaded>(std::move(loaded));
 }
 
@@ -427,7 +427,7 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewServerSession(bool ht
   if ((*loaded)->client_auth != TlsClientAuth::kNone) mode = SSL_VERIFY_PEER;
   if ((*loaded)->client_auth == TlsClientAuth::kRequired) mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   SSL_set_verify(ssl, mode, nullptr);
-  if (!ChecksClientPurpose((*loaded)->client_auth)) SSL_set_purpose(ssl, X509_PURPOSE_ANY);
+  if (!RefusesBadCertificates((*loaded)->client_auth)) SSL_set_purpose(ssl, X509_PURPOSE_ANY);
   // Without a session id context, OpenSSL fails the handshake of a client that asks to resume a session.
   SSL_set_session_id_context(ssl, BytesOf("q"), 1);
   if (http2) SSL_set_ex_data(ssl, Http2Index(), ssl);
