@@ -78,6 +78,7 @@ TEST_CASE("A node's user gets SCRAM credentials only if it logs in with SCRAM", 
 TEST_CASE("Bitnami's variables demand client certificates on an SSL listener, unless they say otherwise", "[cli]") {
   const auto client_auth = [](const std::string& protocol, Environment environment) {
     environment.insert({{"KAFKA_CFG_LISTENERS", "PLAINTEXT://:1,OUT://:2,CONTROLLER://localhost:9093"},
+                        {"KAFKA_CFG_LOG_DIRS", "/data"},
                         {"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP",
                          "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,OUT:" + protocol}});
     KafkaVariables variables = ReadKafkaVariables(environment);

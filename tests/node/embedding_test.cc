@@ -161,6 +161,7 @@ TEST_CASE("A member's broker and adapters are refused where they can't work", "[
     options.configure = [](NodeOptions& node) {
       node.security.listeners["CONTROLLER"].sasl = {{SaslMechanism::kPlain}, {{"node", "secret"}}};
       node.security.listeners["CONTROLLER"].login = {SaslMechanism::kPlain, "node", "secret"};
+      node.security_protocols.emplace_back("PLAINTEXT", SecurityProtocol::kPlaintext);
     };
     cause = "can't enforce SASL";
   }
@@ -436,6 +437,7 @@ TEST_CASE("A member's listener takes SASL from configure", "[embedding]") {
     ListenerSecurity& security = node.security.listeners[node.inter_broker_listener];
     security.sasl = {{SaslMechanism::kPlain}, {{"node", "secret"}}};
     security.login = {SaslMechanism::kPlain, "node", "secret"};
+    node.security_protocols.emplace_back("CONTROLLER", SecurityProtocol::kPlaintext);
   };
   const auto member = ClusterMember::Open(std::move(options)).value();
   CHECK(Order(member->node()) == 0);
