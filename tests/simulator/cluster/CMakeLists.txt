@@ -1,12 +1,11 @@
 add_library(quorate_cluster_simulator STATIC
-  admin.cc application.cc cluster.cc consumer.cc copies.cc defaults.cc directory_moves.cc disasters.cc disk.cc
-  events.cc fencing.cc
-  far_cluster.cc flawed_application.cc fleet.cc fleet_checks.cc group_member.cc hanging_calls.cc health.cc instance.cc
-  key_ledger.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc operator.cc plan.cc producer.cc
-  repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
-  store.cc store_backups.cc store_damage.cc store_events.cc store_instance.cc store_ledger.cc store_load.cc
-  store_recoveries.cc transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc workload.cc
-  empty_partitions.cc hosted_consumers.cc
+  admin.cc application.cc cluster.cc consumer.cc copies.cc defaults.cc directory_moves.cc disasters.cc disk.cc events.cc
+  far_cluster.cc fencing.cc flawed_application.cc fleet.cc fleet_checks.cc group_member.cc hanging_calls.cc health.cc
+  instance.cc key_ledger.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc operator.cc plan.cc
+  producer.cc repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc
+  simulation.cc store.cc store_backups.cc store_damage.cc store_events.cc store_instance.cc store_ledger.cc
+  store_load.cc store_recoveries.cc transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc
+  workload.cc empty_partitions.cc hosted_consumers.cc
   ../timer_ledger.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
