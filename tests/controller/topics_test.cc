@@ -41,7 +41,7 @@ TEST_CASE("a topic gets replicas, ISR, leader and epochs") {
   auto defaults = cluster.Create({"defaults"});
   REQUIRE(defaults.status.ok());
   CHECK(defaults.partitions == 1);
-  CHECK(defaults.replication_factor == 1);
+  CHECK(defaults.replication_factor == 3);
   auto manual = cluster.Create({"manual", -1, -1, {{1, Nodes({3, 1})}, {0, Nodes({2, 3})}}});
   REQUIRE(manual.status.ok());
   CHECK(cluster.At({manual.id, 0}).replicas == Nodes({2, 3}));
