@@ -74,6 +74,7 @@ TEST_CASE("LowestHostVersion names the voter with the lowest version and the sou
   StartProgram(cluster, 3, 2);
   CHECK(AwaitLowest(cluster, 1, {1, NodeId(2), Source::kConnected}));
   CHECK(AwaitLowest(cluster, 2, {1, NodeId(2), Source::kItself}));
+  for (const int id : {1, 2, 3}) REQUIRE(cluster.Read(id).ok());
   cluster.Crash(2);
   CHECK(AwaitLowest(cluster, 1, {1, NodeId(2), Source::kRemembered}));
 

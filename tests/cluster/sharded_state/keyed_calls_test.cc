@@ -244,8 +244,10 @@ TEST_CASE_METHOD(Counters, "A deleted topic gets no successor while an instance 
   };
   CHECK_THAT(create().ToString(), Contains("node 2 hasn't learned of the deletion"));
 
-  RequireOk(Open(Options(2, 1)).WaitUntilReady(kPatience));
-  RequireOk(create());
+  Open(Options(2, 1));
+  REQUIRE(Soon([&] { return create().ok(); }));
+  const auto has_successor = [&] { return members[2]->node()->image()->FindTopic("counts").has_value(); };
+  REQUIRE(Soon(has_successor));
   CHECK(Shown(members[2]->Write("counts", "a", "a", {kPatience})) == "1");
 }
 
