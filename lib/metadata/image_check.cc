@@ -179,6 +179,7 @@ absl::Status CheckImage(const MetadataImage& image, CheckMoment moment) {
   AddTo(derived.digest, image.state().terms().DeriveDigest());
   AddTo(derived.digest, PlacementOf(image).digest());
   AddTo(derived.digest, DeletedTopicsOf(image).digest());
+  AddTo(derived.digest, LossesOf(image).digest());
   DeriveSecurityDigest(image, derived);
   size_t brokers = 0;
   image.ForEachBroker([&](const BrokerInfo& broker) {
