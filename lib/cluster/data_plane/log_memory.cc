@@ -20,11 +20,11 @@ void LogMemory::OnMetadata(const PartitionInfo& partition, NodeId self, bool may
     // A lossy election takes all places away, and its winner answers only for the log that it has just reported. A
     // sole replica may win without a report.
     if (partition.lossy_leader_epoch > before) {
+      had_records_ = promised_now_.end > Offset(0);
       promised_before_ = {};
       if (is_sole_) promised_now_ = {};
       committed_ = Offset(0);
       cause_ = {};
-      had_records_ = false;
     }
     promised_before_ = std::max(promised_before_, std::exchange(promised_now_, {}));
   }
@@ -105,8 +105,9 @@ std::optional<node::LogSource::Reading> LogMemory::Report(int32_t epoch, const s
   }
   // A sole replica has nothing to be compared with.
   if (is_doubted_ && !is_sole_) reading.doubt = metadata::kDoubtOfApplications;
-  // An empty log would otherwise pass for proof that the partition was never used.
-  const bool is_gone = !log.has_value() || (had_records_ && reading.log.end == 0);
+  // An empty log would otherwise pass for proof that the partition was never used. A process that has been in sync
+  // knows what it had, so it needs no log for that proof.
+  const bool is_gone = had_records_ ? reading.log.end == 0 : is_doubted_ && !log.has_value();
   if (resigns() || (is_gone && !has_place_)) reading.doubt = metadata::LogDoubt::kLost;
   return reading;
 }
