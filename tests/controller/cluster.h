@@ -135,6 +135,15 @@ class Cluster {
     request.want_fence = true;
     REQUIRE(Send(request).is_fenced);
   }
+  // The broker reports one record in each of its partitions without a leader.
+  void ReportLogs(int id) {
+    ReportLogsRequest request{NodeId(id), Beat(id).epoch};
+    image()->ForEachLeaderless([&](const PartitionId& partition, const PartitionInfo& info) {
+      request.partitions.push_back({partition, info.leader_epoch, {0, 1, 1}});
+      return true;
+    });
+    REQUIRE(Take(controller_.ReportLogs(request, ctx())).ok());
+  }
   CreateTopicsResponse::Topic Create(CreateTopicsRequest::Topic topic) {
     auto response = Take(controller_.CreateTopics({{std::move(topic)}, false}, ctx()));
     REQUIRE(response.ok());

@@ -218,6 +218,7 @@ TEST_CASE("unclean leader election is enabled for each topic separately") {
   const PartitionId loose = LoseTheIsr(cluster, "loose");
   REQUIRE(Alter(cluster, {ConfigResourceType::kTopic, "loose"}, {{"unclean.leader.election.enable", "true"}}).ok());
   cluster.Fence(1);
+  cluster.ReportLogs(2);
   CHECK(cluster.At(strict).leader == kNoNode);
   CHECK(cluster.At(loose).leader == NodeId(2));
   CHECK(cluster.At(loose).recovery == LeaderRecoveryState::kRecovering);

@@ -179,6 +179,7 @@ TEST_CASE("a leader that was elected uncleanly ends its recovery by AlterPartiti
   cluster.Fence(2);
   cluster.Fence(1);
   cluster.Send(cluster.Beat(2));
+  cluster.ReportLogs(2);
   cluster.Send(cluster.Beat(1));
   const PartitionInfo now = cluster.At(p);
   REQUIRE(now.recovery == LeaderRecoveryState::kRecovering);

@@ -593,6 +593,7 @@ TEST_CASE("a sole replica whose directory failed leads again after its broker re
   REQUIRE(c.Take(c.controller().ReportLogs(offline, c.ctx())).ok());
   REQUIRE(c.At(sole).leader == kNoNode);
   c.Restart(1, has_proof);
+  if (!has_proof) c.ReportLogs(1);
   CHECK(c.At(sole).leader == NodeId(1));
 }
 

@@ -90,7 +90,8 @@ TEST_CASE("F-B03: a returning broker that may have lost data is removed from the
     Return(cluster, cases[i]);
     CHECK(cluster.At(p).isr == Nodes({2, 3}));
     CHECK(cluster.At(p).leader == kNoNode);
-    // Broker 1 may have lost data, but it is this partition's only replica. It therefore becomes the leader.
+    // Broker 1 may have lost data, but it is this partition's only replica. Its report makes it the leader.
+    cluster.ReportLogs(1);
     CHECK(cluster.At(alone).leader == NodeId(1));
     Return(cluster, Back(3));
     CHECK(cluster.At(p).leader == NodeId(3));

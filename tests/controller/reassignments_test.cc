@@ -165,7 +165,7 @@ TEST_CASE("a leaderless partition that moves to a live broker gets a leader only
   c.PartitionSweeper();
   REQUIRE(c.now_is().leader == kNoNode);
   REQUIRE(c.MoveTo({2}) == 0);
-  c.PartitionSweeper();
+  c.ReportLogs(2);
   const NodeId expected = unclean ? NodeId(2) : kNoNode;
   CHECK(c.now_is().leader == expected);
   CHECK(c.now_is().HasReplica(NodeId(1)) != unclean);

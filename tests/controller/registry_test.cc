@@ -250,6 +250,7 @@ TEST_CASE("F-B06: an unclean election, where configured, is counted and marks th
   cluster.Fence(1);
   CHECK(cluster.At(p).isr == Nodes({1}));
   cluster.Send(cluster.Beat(2));
+  cluster.ReportLogs(2);
   CHECK(cluster.At(p).leader == NodeId(2));
   CHECK(cluster.At(p).isr == Nodes({2}));
   CHECK(cluster.At(p).recovery == LeaderRecoveryState::kRecovering);
@@ -278,6 +279,7 @@ TEST_CASE("F-B03: a new incarnation leaves all ISRs in the batch that registers 
   CHECK(cluster.At(alone).isr.empty());
   CHECK(cluster.At(alone).leader == kNoNode);
   cluster.Send(cluster.Beat(1));
+  cluster.ReportLogs(1);
   CHECK(cluster.At(alone).leader == NodeId(1));
   CHECK(cluster.At(led).leader == NodeId(2));
 }
@@ -404,6 +406,7 @@ TEST_CASE("unregistering takes a broker out of everything but the replica lists"
   CHECK(KafkaErrorOf(cluster.controller().UnregisterBroker({NodeId(1)}, cluster.ctx()).status()) ==
         kBrokerIdNotRegistered);
   cluster.Start({1});
+  cluster.ReportLogs(1);
   CHECK(cluster.At(alone).leader == NodeId(1));
 }
 

@@ -23,7 +23,11 @@ namespace {
 class MountedBrokers : public RecordsCluster {
  public:
   explicit MountedBrokers(int replicas, bool has_metadata_dirs = false) : RecordsCluster(1, 1, replicas) {
-    Configure([](NodeOptions& options) { options.broker.offsets_topic_partitions = 1; });
+    Configure([](NodeOptions& options) {
+      options.broker.offsets_topic_partitions = 1;
+      options.broker.offsets_topic_replication_factor = 1;
+      options.properties["share.coordinator.state.topic.replication.factor"] = "1";
+    });
     REQUIRE(Start(1).ok());
     REQUIRE(Await([&] { return Ask<wire::FindCoordinatorResponse>(FindGroup(), 4).coordinators.at(0).node_id == 1; }));
     for (int id = 2; id < 2 + replicas; ++id) {

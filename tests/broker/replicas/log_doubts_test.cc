@@ -24,6 +24,7 @@ class DoubtedCluster : public RecordsCluster {
 
   DoubtedCluster() : RecordsCluster(1, 1, 3) {
     At(1).options.is_broker = false;
+    At(1).options.properties["min.insync.replicas"] = "1";  // so that no eligible replica helps
     At(1).options.listeners = {Controllers(1)};
     Run({1, 2, 3, 4});
     for (const char* topic : {"t", "idle"}) REQUIRE(Create(2, topic, 1, 3).ok());

@@ -175,7 +175,7 @@ TEST_CASE("an append that the journal refuses leaves no gap, and the leader goes
   machine.RunFor(absl::Milliseconds(100));
   CHECK(refused->value().error == wire::kKafkaStorageError);
   CHECK(successor->value().error == wire::kKafkaStorageError);
-  const auto later = life.Send(MakeBatch(1), 1);
+  const auto later = life.Send(MakeBatch(1), 0);
   machine.Run();
   CHECK(later->value() == Acknowledged{0, 1});
 }

@@ -691,11 +691,11 @@ struct FollowerSession {
     request.session_epoch = epoch++;
     return request;
   }
-  // Writes a record with acks=1, so only broker 1 has it.
+  // Writes a record with acks=0, so only broker 1 has it.
   void Write(int partition) {
     wire::BatchBuilder batch({});
     batch.Add({.timestamp = absl::ToUnixMillis(one.machine.clock.WallNow()), .value = "first"});
-    REQUIRE(one.SendNow("orders", batch.Build(), /*acks=*/1, partition).error_code == 0);
+    REQUIRE(one.SendNow("orders", batch.Build(), /*acks=*/0, partition).error_code == 0);
   }
   int64_t HighWatermark(int partition) {
     wire::FetchRequest request = OneBroker::From("orders", 0, partition);

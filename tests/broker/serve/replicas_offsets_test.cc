@@ -74,7 +74,7 @@ void CommitBelow(OneBroker& broker, int64_t offset) {
 TEST_CASE("a new leader refuses the timestamp lookups that depend on records above its high watermark", "[replicas]") {
   OneBroker broker;
   const TopicId id = broker.CreateTopic("orders", 1, {NodeId(1), NodeId(2)});
-  for (const int64_t time : {kNow, kNow + 100}) broker.SendNow("orders", Sent{.timestamp = time}.Build(), /*acks=*/1);
+  for (const int64_t time : {kNow, kNow + 100}) broker.SendNow("orders", Sent{.timestamp = time}.Build(), /*acks=*/0);
   CommitBelow(broker, 1);
   metadata::PartitionChangeRecord elected;
   elected.id = {id, 0};
@@ -104,8 +104,9 @@ TEST_CASE("MAX_TIMESTAMP reads little of a log whose newest records are uncommit
   broker.CreateTopic("orders", 1, {NodeId(1), NodeId(2)});
   for (int i = 0; i < 400; ++i) {
     const Sent sent{.values = {std::string(30'000, 'x')}, .timestamp = kNow + i};
-    const auto answer = broker.Send("orders", sent.Build(), /*acks=*/1);
+    const auto answer = broker.Send("orders", sent.Build(), /*acks=*/0);
     REQUIRE(broker.machine.executor.RunUntilTrue([&] { return answer->has_value(); }, absl::Seconds(5)));
+    broker.machine.Run();
     if (i < 399) CommitBelow(broker, i + 1);
   }
   broker.machine.Settle();
@@ -126,7 +127,7 @@ TEST_CASE("MAX_TIMESTAMP finds the first of the newest records, wherever the log
   broker.settings["orders"].segment_bytes = segment_bytes;
   broker.CreateTopic("orders", 1, {NodeId(1), NodeId(2)});
   for (const int64_t time : times) {
-    broker.SendNow("orders", Sent{.values = {std::string(1200, 'x')}, .timestamp = kNow + time}.Build(), /*acks=*/1);
+    broker.SendNow("orders", Sent{.values = {std::string(1200, 'x')}, .timestamp = kNow + time}.Build(), /*acks=*/0);
   }
   broker.machine.Settle();
   CommitBelow(broker, start);

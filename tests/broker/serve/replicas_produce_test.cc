@@ -260,7 +260,7 @@ TEST_CASE("when the disk hangs, the batches that wait for room in the write queu
   broker.Start();
   const TopicId moved = broker.CreateTopic("moved", 1, {NodeId(1), NodeId(2)});
   broker.CreateTopic("stays");
-  for (const char* topic : {"moved", "stays"}) REQUIRE(broker.SendNow(topic, Sent{}.Build(), 1).error_code == 0);
+  for (const char* topic : {"moved", "stays"}) REQUIRE(broker.SendNow(topic, Sent{}.Build(), 0).error_code == 0);
   const auto send = [&](const char* topic) {
     return broker.Send(topic, Sent{.values = {std::string(5000, 'x')}}.Build(), 1);
   };
@@ -368,7 +368,7 @@ TEST_CASE("a broker returns a non-retriable error only if it is certain that it 
   broker.CreateTopic("alone");
   const auto errors = [&](const std::string& topic) {
     const auto send = [&](int16_t epoch, int32_t sequence) {
-      return broker.SendNow(topic, Sent{.producer = 9, .producer_epoch = epoch, .sequence = sequence}.Build(), 1);
+      return broker.SendNow(topic, Sent{.producer = 9, .producer_epoch = epoch, .sequence = sequence}.Build(), 0);
     };
     REQUIRE(send(1, 0).error_code == 0);
     const auto deleted = broker.Delete(topic, 100);

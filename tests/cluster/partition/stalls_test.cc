@@ -217,8 +217,7 @@ TEST_CASE("a busy partition keeps its ISR", "[stalls]") {
     CHECK(leader.Pass(absl::Seconds(2)) == Ids{1, 2, 3});
   }
   SECTION("a follower works through a backlog for which no producer waits") {
-    leader.Append(1);
-    for (int i = 0; i < 10; ++i) leader.Append(1);
+    for (int i = 0; i < 11; ++i) leader.Append(0);
     leader.Catch({1, 2});
     for (int64_t from = 1; from <= 8; ++from) {
       CHECK(leader.Pass(absl::Seconds(3)) == Ids{1, 2, 3});
@@ -374,7 +373,7 @@ TEST_CASE("an isolated leader whose followers are silent fails its producers' re
   leader.Pass(absl::Milliseconds(200));
   CHECK(leader.effects.finished == std::vector<Finished>{{1, wire::kNotLeaderOrFollower, Offset(0)}});
   CHECK(error_of(-1) == wire::kNotLeaderOrFollower);
-  CHECK(error_of(1) == 0);
+  CHECK(error_of(1) == wire::kNotLeaderOrFollower);
 
   // Once its followers fetch again, the isolated leader accepts writes, even after an idle minute.
   leader.Catch({1, 2, 3});

@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "broker/reports/journal_logs.h"
+#include "cluster/requests/admin_codec.h"
 #include "cluster/requests/broker_codec.h"
+#include "cluster/requests/methods.h"
 #include "node/records_fixture.h"
 
 namespace quorate::node {
@@ -92,6 +94,13 @@ TEST_CASE("A wiped broker isn't elected while other replicas hold records, and a
   cluster.executor().RunFor(absl::Seconds(30));
   CHECK(cluster.Partition(1, "orders", 0)->leader == kNoNode);
   REQUIRE(cluster.Start(2).ok());
+  if (flush == DataFlush::kNone) {
+    // The crash has cost brokers 1 and 2 their places, so only broker 3's disk could show that a partition was unused.
+    REQUIRE(cluster.Await([&] { return cluster.Partition(1, "orders", 0)->leader != kNoNode; }));
+    CHECK(cluster.Partition(1, "orders", 1)->leader == kNoNode);
+    const std::string election = requests::EncodeElectLeaders({.unclean = true});
+    REQUIRE(cluster.Call(cluster.Clients(1), requests::kElectLeaders, election).ok());
+  }
   REQUIRE(cluster.Await(all_in_sync, absl::Minutes(1)));
   const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1);
   CHECK(cluster.ReadAll(*consumer, {"orders", 0}) == std::vector<std::string>{"kept"});
