@@ -21,7 +21,6 @@ struct ComparedCluster : QuorumCluster {
     segment_bytes = 16u << 10;
     adjust = [this](QuorumOptions& options) {
       options.level_max = level_max;
-      options.timeouts = timeouts;
       options.digest = [this, id = options.self.id.value()] {
         ++own_digests;
         return absl::StrCat(At(id).machine->sum + (own_digest_sees_changes ? changes[id] : 0));
@@ -82,7 +81,6 @@ struct ComparedCluster : QuorumCluster {
   }
 
   int level_max = kQuorumLevelMax;
-  QuorumTimeouts timeouts;
   std::map<int, int64_t> changes;  // of a member's data, which no record has made
   bool own_digest_sees_changes = true;
   std::map<int, int> views;
@@ -146,15 +144,13 @@ TEST_CASE_METHOD(ComparedCluster, "Data that the application's digest leaves out
 }
 
 TEST_CASE_METHOD(ComparedCluster, "The replicas are compared daily", "[routine]") {
-  // Few heartbeats make a day short.
-  timeouts.fetch = timeouts.silence_min = timeouts.request = absl::Minutes(20);
-  StartAll();
-  REQUIRE(Await([this] { return views.size() == 3; }, absl::Hours(1)));
+  Found();
   changes[2] = 1;
-  executor().RunFor(absl::Hours(23));
-  CHECK(views[2] == 1);
-  executor().RunFor(absl::Hours(2));
-  CHECK(Has(2, "replica_unsound"));
+  clock().Advance(absl::Hours(23));
+  executor().RunFor(absl::Seconds(10));
+  CHECK(views.empty());
+  clock().Advance(absl::Hours(1));
+  CHECK(Await([this] { return Has(2, "replica_unsound"); }));
 }
 
 TEST_CASE_METHOD(ComparedCluster, "A backup is compared first", "[routine]") {
