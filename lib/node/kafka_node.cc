@@ -13,6 +13,7 @@
 #include "config/auto_creation.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
+#include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "node/declared_topics.h"
 #include "node/kafka_plane.h"
@@ -40,7 +41,10 @@ RecordAccess::Parts PartsForRecords(const NodeForClients& node) {
   parts.run_on_apply = node.run_on_apply;
   parts.is_in_application = node.is_in_application;
   parts.on_exception = node.on_exception;
-  parts.awaits_topic = std::bind_front(&config::IsExcludedFromAutoCreation, node.options->properties);
+  parts.awaits_topic = [properties = node.options->properties, image = node.image](absl::string_view topic) {
+    return config::IsExcludedFromAutoCreation(properties, topic) ||
+           metadata::FindDeletedTopic(*image(), std::string(topic)) != nullptr;
+  };
   parts.create_internal_topic = [node](absl::string_view name, Task done) {
     const auto make = name == broker::kGroupsTopic ? kafka::GroupsTopic : kafka::TransactionsTopic;
     node.requests()->CallWithin(
