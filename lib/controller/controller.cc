@@ -361,6 +361,7 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
       if (draft.size() == 0 && defaults_due_) {
         PublishMinIsr(config_, draft);
         if (draft.size() == 0) growth_.Advance(draft);
+        if (draft.size() == 0) defaults_due_ = false;  // an earlier decision that the log refused has used up the room
       }
       if (draft.size() == 0) placement_.OnTime(ctx.now, sessions_, draft);
       if (draft.size() == 0) silent_workers_.OnTime(ctx.now, config_, reports_, sessions_, draft);

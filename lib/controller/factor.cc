@@ -111,8 +111,9 @@ void ForEachGrowing(const ControllerConfig& config, const MetadataImage& image, 
   const size_t wanted = ReplicasWanted(config, image, topic);
   if (wanted < 2) return;
   image.state().topics().ForEachState(topic.id, [&](const metadata::PartitionState& partition) {
-    const bool grows =
-        partition.is_reassigning() ? partition.Unpack().removing_replicas.empty() : partition.replica_count() < wanted;
+    // A partition that is being moved counts too, or the brokers would stop reporting before its turn has come.
+    const size_t removing = partition.is_reassigning() ? partition.Unpack().removing_replicas.size() : 0;
+    const bool grows = partition.replica_count() - removing < wanted || (partition.is_reassigning() && removing == 0);
     if (grows) visit({topic.id, partition.partition()}, partition);
   });
 }

@@ -2,6 +2,7 @@
 #include "metadata/default_replicas.h"
 
 #include "controller/cluster.h"
+#include "controller/factor.h"
 #include "controller/growth.h"
 #include "metadata/hosting.h"
 #include "metadata/placement_section.h"
@@ -186,6 +187,22 @@ TEST_CASE("an operator's replicas end a topic's growth") {
   c.Start({3});
   for (const int id : {3, 2, 1}) c.Report(id);
   CHECK(c.At({topic, 1}).HasReplica(NodeId(3)) == grows);
+}
+
+TEST_CASE("a partition that is being moved still counts as growing, and grows afterwards") {
+  DefaultsCluster c;
+  c.Start({1});
+  const PartitionId id{c.Create({"t"}).id, 0};
+  c.Start({2});
+  c.Reassign(Nodes({2}), /*may_change_factor=*/false);
+  int growing = 0;
+  ForEachGrowing(TestConfig(), *c.image(), [&](const PartitionId& /*id*/, const auto& /*state*/) { ++growing; });
+  CHECK(growing == 1);
+  for (const int broker : {2, 1}) c.Report(broker);
+  CHECK(c.At(id).removing_replicas == Nodes({1}));
+  c.SetIsr(id, Nodes({1, 2}));
+  c.Report(2);
+  CHECK(c.At(id).adding_replicas == Nodes({1}));
 }
 
 TEST_CASE("a topic of an older release doesn't grow, and only a factor counts as the choice of its one copy") {
