@@ -375,6 +375,7 @@ void HostNode::Backup(const std::string& directory, absl::Duration timeout,
       directory, timeout, Completing("a backup's completion", timeout, Outcome::kUnknown, std::move(done)));
   if (!begun.has_value()) return;
   const auto capture = [this, number = *begun](const absl::StatusOr<bool>& is_confirmed) {
+    backup_awaits_comparison_ = false;
     if (!is_confirmed.ok()) return backups_.Write(number, {}, is_confirmed.status());
     CaptureIfSound([this, number, history = history_, confirmed = *is_confirmed](absl::StatusOr<CapturedState> state) {
       backups_.Write(number, history, std::move(state), confirmed);
@@ -383,6 +384,7 @@ void HostNode::Backup(const std::string& directory, absl::Duration timeout,
   // Most of the time is for the copy, which reads, writes and verifies what a digest only reads.
   const auto compare = [this, capture, patience = timeout / 3](const absl::StatusOr<Offset>& barrier) {
     if (!barrier.ok()) return capture(barrier.status());
+    backup_awaits_comparison_ = true;
     engine_->any_member().routine_comparisons().BeforeCopy(patience, capture);
   };
   engine_->ReadBarrier(std::min(timeout, kBackupBarrierMax), compare);

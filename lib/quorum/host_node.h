@@ -77,6 +77,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) override;
   void Backup(const std::string& directory, absl::Duration timeout,
               absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) override;
+  [[nodiscard]] bool backup_awaits_comparison() const { return backup_awaits_comparison_; }
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override;
   uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) override;
   [[nodiscard]] Leadership leadership() const { return watchers_.Get(); }
@@ -198,6 +199,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   Readers readers_;
   DigestTaker digests_;
   BackupTaker backups_;
+  std::atomic<bool> backup_awaits_comparison_{false};
   PreparedRestore restore_;
   Soundness soundness_;
   Offset own_snapshot_end_;  // of the one that the start has found

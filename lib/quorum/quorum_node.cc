@@ -267,6 +267,7 @@ class Handle final : public Recognizable<Handle, QuorumNode> {
   uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) override {
     return node_->WatchMembers(std::move(watcher));
   }
+  [[nodiscard]] bool backup_awaits_comparison() const { return node_->backup_awaits_comparison(); }
   [[nodiscard]] Leadership leadership() const { return node_->leadership(); }
   void HeedLeadership(LeadershipListener listener) const { node_->HeedLeadership(std::move(listener)); }
   void SetLeadBar(LeadBar bar, bool holds) const { node_->SetLeadBar(bar, holds); }
@@ -325,6 +326,11 @@ void ProposeKeepingMarks(QuorumNode& node, Proposal proposal, ProposalDone done)
   const Handle* const own = Handle::Recognize(&node);
   if (own == nullptr) return node.Propose(std::move(proposal), std::move(done));
   own->ProposeKeepingMarks(std::move(proposal), std::move(done));
+}
+
+bool BackupAwaitsComparison(const QuorumNode& node) {
+  const Handle* const own = Handle::Recognize(&node);
+  return own != nullptr && own->backup_awaits_comparison();
 }
 
 void HeedLeadership(QuorumNode& node, LeadershipListener listener) {

@@ -9,6 +9,7 @@
 #include "multiraft/host.h"
 #include "quorate/status.h"
 #include "quorum/recovery/backup_files.h"
+#include "quorum/recovery/backup_taker.h"
 #include "quorum/side_link.h"
 #include "quorum/snapshots/checkpoint_stream.h"
 #include "storage/layout.h"
@@ -169,6 +170,11 @@ absl::StatusOr<ReplicaDesk::Response> ReplicaDesk::Download(const PartitionId& i
     (*transfer)->grown_at = clock_->Now();
     prepared.reset();
   }
+  // The comparison of a large database takes long, and has a limit of its own.
+  const auto note_comparison = [&](const QuorumNode& node) {
+    if (quorum::BackupAwaitsComparison(node)) (*transfer)->grown_at = clock_->Now();
+  };
+  if (!prepared.has_value() && replica != nullptr) (void)replica->Use(note_comparison);
   if (!prepared.has_value() && replica != nullptr && HasHungCheckpoint(request.transfer, **transfer, *replica))
     return RefuseOperator(
         absl::StrCat("its checkpoint or snapshot has written nothing for ", absl::FormatDuration(kCheckpointIdleMax)));

@@ -53,6 +53,9 @@ class BackupTaker {
   std::unique_ptr<Executor> thread_ QUORATE_GUARDED_BY(mutex_);
 };
 
+// Whether the node's backup waits for a comparison of the replicas, and so writes nothing yet. Doesn't block.
+bool BackupAwaitsComparison(const QuorumNode& node);
+
 }  // namespace quorate::quorum
 
 #endif  // QUORATE_QUORUM_RECOVERY_BACKUP_TAKER_H_
