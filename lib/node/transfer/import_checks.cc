@@ -1,7 +1,7 @@
 #include "node/transfer/import_checks.h"
 
+#include <algorithm>
 #include <cstdint>
-#include <filesystem>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -34,9 +34,10 @@ bool HasKafkasTransactions(const MetadataImage& image) {
 // Returns the harm if `directory` is a quorate broker's, and may lack records that are in that broker's journal.
 std::string HarmOfUnsettledSource(FileSystem* files, const std::string& directory) {
   constexpr uint64_t kIdentityBytesMax = 1 << 16;
-  const std::filesystem::path source(std::string(absl::StripSuffix(directory, "/")));
-  const std::string parent = source.has_parent_path() ? source.parent_path().string() : ".";
-  const auto name = journal::ParseKafkaDirectoryName(source.filename().string());
+  const absl::string_view source = absl::StripSuffix(directory, "/");
+  const size_t name_at = source.rfind('/') + 1;  // 0 without a slash
+  const std::string parent = name_at == 0 ? "." : std::string(source.substr(0, std::max<size_t>(name_at - 1, 1)));
+  const auto name = journal::ParseKafkaDirectoryName(source.substr(name_at));
   const std::string identity_path = journal::JoinPath(parent, storage::kMetaPropertiesName);
   const absl::StatusOr<std::string> text = storage::ReadFile(files, identity_path, kIdentityBytesMax);
   const auto identity = text.ok() ? storage::ParseMetaProperties(*text, identity_path) : text.status();
