@@ -21,7 +21,7 @@ struct Remark {
 
 // If one of these is misspelt, its default deletes data that the operator meant to keep.
 constexpr absl::string_view kKeysThatKeepData[] = {"log.retention.ms", "log.retention.minutes", "log.retention.hours",
-                                                   "log.cleanup.policy", "delete.topic.enable"};
+                                                   "log.cleanup.policy"};
 
 // The warnings for Kafka keys that quorate ignores. A key gets the text of the first entry that matches it.
 constexpr Remark kRemarks[] = {
