@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "base/min_isr_rule.h"
 #include "config/node_defaults.h"
 #include "config/property_defaults.h"
-#include "metadata/min_isr.h"
 #include "quorate/broker_options.h"
 #include "quorate/limits.h"
 #include "quorate/metadata.h"
@@ -28,7 +28,7 @@ struct ControllerConfig {
   bool delete_topic_enable = config::NodeDefaults().delete_topics;                         // delete.topic.enable
   // unclean.leader.election.enable
   bool unclean_leader_election_enable = config::NodeDefaults().unclean_leader_election;
-  int32_t min_insync_replicas = metadata::kUnsetMinIsr;  // min.insync.replicas (controller/configs.h)
+  int32_t min_insync_replicas = kUnsetMinIsr;  // min.insync.replicas (controller/configs.h)
   // offsets.topic.replication.factor
   int32_t offsets_replication_factor = BrokerOptions{}.offsets_topic_replication_factor;
   // transaction.state.log.replication.factor

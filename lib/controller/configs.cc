@@ -43,7 +43,6 @@ namespace {
 using metadata::ConfigResource;
 using metadata::ConfigResourceType;
 using metadata::kMinIsrKey;
-using metadata::kUnsetMinIsr;
 using Change = AlterConfigsRequest::Change;
 
 absl::Status InvalidConfig(absl::string_view message) { return MakeKafkaError(wire::kInvalidConfig, message); }

@@ -134,7 +134,7 @@ bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr,
     return static_cast<size_t>(std::count_if(isr.begin(), isr.end(), [&](NodeId id) { return !IsAmong(others, id); }));
   };
   const size_t staying = current.replicas.size() - removing.size();
-  const size_t wanted = std::max(static_cast<size_t>(metadata::MinIsrFor(min_isr, staying)), in_sync_beside(adding));
+  const size_t wanted = std::max(static_cast<size_t>(MinIsrFor(min_isr, staying)), in_sync_beside(adding));
   return in_sync_beside(removing) >= std::min(wanted, staying);
 }
 
@@ -189,7 +189,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   const size_t replica_count = replicas.size() - record.adding_replicas.value_or(current.adding_replicas).size();
   if (has_elr) {
     // These are the replicas after the change, so a reassignment that lowers the minimum also clears the list.
-    const auto min_isr = static_cast<size_t>(metadata::MinIsrFor(MinIsrUnder(rules, election.leader), replica_count));
+    const auto min_isr = static_cast<size_t>(MinIsrFor(MinIsrUnder(rules, election.leader), replica_count));
     // After a lossy election the leader's log is the only measure of completeness.
     const bool watermark_stands = !lossy && isr.size() < std::min(min_isr, replica_count);
     elr = watermark_stands ? EligibleBeside(isr, current, target.distrusted) : ReplicaList();

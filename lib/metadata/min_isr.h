@@ -9,27 +9,19 @@
 #define QUORATE_METADATA_MIN_ISR_H_
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/string_view.h"
+#include "base/min_isr_rule.h"
 #include "metadata/default_replicas.h"
 #include "quorate/metadata.h"
 
 namespace quorate::metadata {
 
 inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
-inline constexpr int32_t kUnsetMinIsr = 0;
 
-// With two replicas, a minimum of 2 would stop the writes at each restart.
-inline int32_t MinIsrFor(int32_t setting, size_t replicas) {
-  if (setting != kUnsetMinIsr) return setting;
-  return replicas >= 3 ? 2 : 1;
-}
-
-// Replicas that are being added don't raise the minimum, or a growing partition would refuse writes.
-inline int32_t MinIsrFor(int32_t setting, const PartitionInfo& partition) {
+inline int32_t MinIsrOfPartition(int32_t setting, const PartitionInfo& partition) {
   return MinIsrFor(setting, partition.replicas.size() - partition.adding_replicas.size());
 }
 
@@ -55,6 +47,10 @@ inline int32_t MinIsrSettingOf(const MetadataImage& image, const TopicId& topic)
 inline int32_t MinIsrUnder(int32_t setting, const MetadataImage& image, NodeId leader) {
   const BrokerInfo* const broker = setting == kUnsetMinIsr ? image.FindBroker(leader) : nullptr;
   return broker != nullptr && DefaultOfBroker(*broker, kDefaultMinIsrFeature) == 1 ? 1 : setting;
+}
+
+inline int32_t MinIsrOfLeader(const MetadataImage& image, const TopicId& topic, NodeId leader) {
+  return MinIsrUnder(MinIsrSettingOf(image, topic), image, leader);
 }
 
 }  // namespace quorate::metadata

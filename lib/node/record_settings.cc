@@ -96,7 +96,7 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   if (image.quorate_version() >= kQuorateVersionElr) {
     // Use at least the min ISR that the controller uses. With a lower value, the high watermark could advance past the
     // log end of an eligible leader replica (ELR). Electing that replica would then lose committed records.
-    const int32_t shared = metadata::MinIsrUnder(metadata::MinIsrSettingOf(image, topic.id), image, broker);
+    const int32_t shared = metadata::MinIsrOfLeader(image, topic.id, broker);
     settings.min_insync_replicas = now.min_insync_replicas > 1 ? std::max(now.min_insync_replicas, shared) : shared;
   }
   settings.max_message_bytes = now.max_message_bytes;

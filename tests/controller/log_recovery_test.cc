@@ -11,6 +11,7 @@
 #include "controller/unclean_recovery.h"
 #include "metadata/log_doubt.h"
 #include "metadata/losses_section.h"
+#include "metadata/min_isr.h"
 
 namespace quorate::controller {
 namespace {

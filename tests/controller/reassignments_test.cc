@@ -2,6 +2,7 @@
 #include "controller/configs.h"
 #include "controller/errors.h"
 #include "metadata/hosting.h"
+#include "metadata/min_isr.h"
 #include "metadata/shard_feature.h"
 
 namespace quorate::controller {

@@ -200,7 +200,7 @@ void HostedShard::Complete(const std::vector<partition::Finished>& finished) {
           Reason::kDeadlineExceeded, Outcome::kUnknown,
           absl::StrCat(topic(), "-", id_.partition, " is committed up to ", replica_->high_watermark().value(), " of ",
                        one.offset.value(), ", with ", info_.isr.size(), " replica(s) in sync and min.insync.replicas=",
-                       metadata::MinIsrFor(min_isr_, info_), DescribeSilence()));
+                       metadata::MinIsrOfPartition(min_isr_, info_), DescribeSilence()));
     }
     context_->CallForShard(shared_from_this(), "a commit's completion",
                            [done = std::move(completions_.extract(one.token).mapped()), result]() mutable {
@@ -405,7 +405,7 @@ absl::Status HostedShard::CheckWritable() const {
                     .kafka_error = kafka_errors::kNotEnoughReplicas},
                    absl::StrCat(topic(), "-", id_.partition, " has ", info_.isr.size(),
                                 " replica(s) in sync, and min.insync.replicas is ",
-                                metadata::MinIsrFor(min_isr_, info_), DescribeSilence()));
+                                metadata::MinIsrOfPartition(min_isr_, info_), DescribeSilence()));
 }
 
 // Every report implies the appends before it, whichever of them comes first.

@@ -148,8 +148,7 @@ void ShardTable::ReadTopic(const TopicId& id) {
   }
   ShardTopic now{std::string(image_->FindTopic(id)->name), kind,
                  absl::Milliseconds(metadata::LeaseMsIn(image_->TopicConfigs(id))),
-                 metadata::MinIsrUnder(metadata::MinIsrSettingOf(*image_, id), *image_, parts_.options.self),
-                 image_->FindTopic(id)->partition_count};
+                 metadata::MinIsrOfLeader(*image_, id, parts_.options.self), image_->FindTopic(id)->partition_count};
   std::shared_ptr<const ShardTopic>& known = topics_[id].settings;
   if (known != nullptr && *known == now) return;
   known = std::make_shared<const ShardTopic>(std::move(now));

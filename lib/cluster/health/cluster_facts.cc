@@ -367,7 +367,7 @@ PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr) {
   }
   const size_t replicas = partition.replicas.size() - partition.adding_replicas.size();
   if (partition.isr.size() >= replicas) return PartitionHealth::kOk;
-  return std::cmp_less(partition.isr.size(), metadata::MinIsrFor(min_isr, partition))
+  return std::cmp_less(partition.isr.size(), metadata::MinIsrOfPartition(min_isr, partition))
              ? PartitionHealth::kUnderMinIsr
              : PartitionHealth::kUnderReplicated;
 }
@@ -376,7 +376,7 @@ int32_t MinIsrOf(const MetadataImage& image, const TopicId& topic, int32_t fallb
   if (image.KindOf(topic) == TopicKind::kRaft) return kMajorityOfVoters;
   const bool is_set =
       image.TopicConfigs(topic).contains(metadata::kMinIsrKey) || image.ClusterConfigs().contains(metadata::kMinIsrKey);
-  return is_set || fallback == metadata::kUnsetMinIsr ? metadata::MinIsrSettingOf(image, topic) : fallback;
+  return is_set || fallback == kUnsetMinIsr ? metadata::MinIsrSettingOf(image, topic) : fallback;
 }
 
 PartitionFacts PartitionFacts::Of(const MetadataImage& image, int32_t fallback_min_isr) {

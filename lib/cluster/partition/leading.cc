@@ -12,8 +12,8 @@
 
 #include "absl/time/time.h"
 #include "base/invariant.h"
+#include "base/min_isr_rule.h"
 #include "base/simulation.h"
-#include "metadata/min_isr.h"
 #include "wire/errors.h"
 
 namespace quorate::partition {
@@ -130,10 +130,11 @@ bool HasMinIsr(const PartitionInfo& partition, int32_t min_insync_replicas) {
   // While the ELR has entries, the number includes the replicas that are being added. A controller of an older release
   // counts them when it maintains the ELR, and the leader must use the same minimum as the controller.
   const size_t adding = partition.elr.empty() ? partition.adding_replicas.size() : 0;
+  const int32_t wanted = MinIsrFor(min_insync_replicas, partition.replicas.size() - partition.adding_replicas.size());
   // An ELR beside a leader proves that the controller's minimum is at least 2, whatever this broker's own file says.
   const int32_t least = partition.elr.empty() ? 1 : 2;
-  const size_t min = std::min(static_cast<size_t>(std::max(metadata::MinIsrFor(min_insync_replicas, partition), least)),
-                              std::max<size_t>(partition.replicas.size() - adding, 1));
+  const size_t min =
+      std::min(static_cast<size_t>(std::max(wanted, least)), std::max<size_t>(partition.replicas.size() - adding, 1));
   return partition.isr.size() >= min;
 }
 

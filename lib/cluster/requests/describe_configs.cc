@@ -157,7 +157,7 @@ int32_t DefaultMinIsrOfTopic(const DescribeConfigsRequest::Resource& requested, 
     };
     image.state().topics().ForEachState(image.FindTopic(requested.resource.name)->id, count);
   }
-  return metadata::MinIsrFor(metadata::DefaultMinIsr(image.quorate_version(), kind), fewest);
+  return MinIsrFor(metadata::DefaultMinIsr(image.quorate_version(), kind), fewest);
 }
 
 // A broker shows what a new Kafka topic would get.
@@ -167,7 +167,7 @@ void ShowDefaultsOfNewTopic(const MetadataImage& image, const config::Values& fi
       std::clamp<size_t>(metadata::CountHosts(image, TopicKind::kRecords), 1, metadata::kUnnamedFactorMax));
   const int64_t named = config::BrokerNumber(file, kFactorKey);
   const int32_t setting = metadata::DefaultMinIsr(image.quorate_version(), TopicKind::kRecords);
-  const int32_t min_isr = metadata::MinIsrFor(setting, static_cast<size_t>(named > 0 ? named : unnamed));
+  const int32_t min_isr = MinIsrFor(setting, static_cast<size_t>(named > 0 ? named : unnamed));
   ShowDefault(
       kFactorKey, [&] { return unnamed; }, configs);
   ShowDefault(

@@ -50,7 +50,7 @@ void CheckSpareReplicas(const MetadataImage& image, int32_t fallback_min_isr, st
 std::string LackOfSpare(const PartitionInfo& partition, int32_t min_isr) {
   if (partition.leader == kNoNode) return "no leader";
   const bool is_raft = min_isr == http::kMajorityOfVoters;
-  if (!is_raft && std::cmp_greater(partition.isr.size(), metadata::MinIsrFor(min_isr, partition))) return "";
+  if (!is_raft && std::cmp_greater(partition.isr.size(), metadata::MinIsrOfPartition(min_isr, partition))) return "";
   for (const NodeId replica : partition.replicas) {
     if (IsAwaited(partition, replica)) return absl::StrCat("no spare replica without broker ", replica.value());
   }

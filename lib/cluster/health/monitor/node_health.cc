@@ -92,7 +92,7 @@ NodeHealth::NodeHealth(const NodeOptions& options, const NodeDependencies& depen
 }
 
 int32_t NodeHealth::file_min_isr() const {
-  if (!options_.properties.contains(metadata::kMinIsrKey)) return metadata::kUnsetMinIsr;
+  if (!options_.properties.contains(metadata::kMinIsrKey)) return kUnsetMinIsr;
   return static_cast<int32_t>(config::BrokerNumber(options_.properties, metadata::kMinIsrKey));
 }
 
