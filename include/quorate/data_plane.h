@@ -163,6 +163,7 @@ class DataPlane {
 
   // Syncs and describes the partition's log, while it has no shard. nullopt: this node has nothing of it, not even an
   // empty log. A replica that describes less than it has acknowledged leads only if no other has a better log.
+  // A replica that restarts with nothing leads only by an unclean election, so create the log with its first shard.
   virtual std::optional<EpochEnds> DescribeLog(const PartitionId& /*id*/) { return std::nullopt; }
   // This node is a follower. Tell the leader where the log ends, with Shard::Acknowledge.
   virtual void OnFollow(const ShardPtr& /*shard*/) {}

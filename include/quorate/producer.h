@@ -52,7 +52,7 @@ class Node;
 // The replicas that must have a record before it counts as stored.
 enum class Acks : int16_t {
   kNone = 0,    // no replica
-  kLeader = 1,  // the partition's leader
+  kLeader = 1,  // all in-sync replicas; below min.insync.replicas, the partition's leader
   kAll = -1,    // all in-sync replicas, and at least min.insync.replicas of them
 };
 
