@@ -145,7 +145,7 @@ TEST_CASE("Bytes that are no message are refused whole") {
   // Only cuts between two fields leave a message; there are seven fields.
   CHECK(refused == static_cast<int>(good.size()) - 7);
   const std::vector<std::string> bad = {
-      std::string("\x20\x01", 2),                                               // field 4
+      std::string("\x28\x01", 2),                                               // field 5
       std::string("\x08\x01", 2),                                               // a proposal that is a number
       std::string("\x0a\x02\x20\xff", 4),                                       // a varint that doesn't end
       std::string("\x0a\x0c\x20\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", 13),  // an epoch of -1

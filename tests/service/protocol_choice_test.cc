@@ -208,7 +208,8 @@ TEST_CASE("A server that declines only the stream gets gRPC, or without gRPC una
     REQUIRE(all.size() == 200);
     for (size_t i = 0; i < all.size(); ++i) CHECK(all[i].value().results.at(0) == std::to_string(i));
   }
-  CHECK((has_grpc ? leader.over_tcp : leader.over_grpc) == 0);
+  // Beside a stream, only the questions for the history are unary calls, and their pauses double.
+  CHECK((has_grpc ? leader.over_tcp < 20 : leader.over_grpc == 0));
   CHECK((leader.service->counters().streams > 0) == has_grpc);
 }
 
