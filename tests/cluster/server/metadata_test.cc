@@ -180,16 +180,16 @@ TEST_CASE("A requested topic is auto-created if both the client and the broker a
 }
 
 TEST_CASE("An auto-created topic gets the defaults that are set in the broker's file", "[kafka]") {
-  SmallCluster cluster({1, 2, 3});  // the controller's defaults are one partition and one replica
+  SmallCluster cluster({1, 2, 3});  // the controller's defaults are one partition and three replicas
   const auto shape_of = [&](const char* name) {
     const auto response = cluster.Ask<MetadataResponse>(AskFor({name}, true), 12);
     const auto& partitions = response.topics.at(0).partitions;
     return absl::StrCat(partitions.size(), " x ", partitions.at(0).replica_nodes.size());
   };
   cluster.properties = {{"num.partitions", "4"}};
-  CHECK(shape_of("wide") == "4 x 1");
-  cluster.properties = {{"default.replication.factor", "3"}};
-  CHECK(shape_of("replicated") == "1 x 3");
+  CHECK(shape_of("wide") == "4 x 3");
+  cluster.properties = {{"default.replication.factor", "1"}};
+  CHECK(shape_of("single") == "1 x 1");
 }
 
 TEST_CASE("An auto-created topic gets the controller's defaults if the broker's file has none", "[kafka]") {
