@@ -27,7 +27,7 @@ namespace quorate::logins_test {
 namespace {
 
 using matchers::Contains;
-constexpr absl::Duration kLongWait = absl::Seconds(60);
+constexpr absl::Duration kLoginsWait = absl::Seconds(60);
 
 TEST_CASE("An instance with logins opens beside an open listener only if that one's protocol is named", "[logins]") {
   const auto plan = [](const std::string& secured, const std::string& named, std::optional<TlsOptions> tls = {}) {
@@ -70,12 +70,12 @@ TEST_CASE("A deleted credential's connections close, and no others", "[logins]")
   kafka::testing::TestClient of_bob(ports.front().port);
   LogIn(of_alice, alice);
   LogIn(of_bob, cluster->AddUser("bob").value().sasl.value());
-  const auto rpc = transport::NewTcpRpcClient({.connect_timeout = kLongWait},
+  const auto rpc = transport::NewTcpRpcClient({.connect_timeout = kLoginsWait},
                                               {.login = std::make_shared<security::SaslLogin>(alice)}, nullptr)
                        .value();
   const auto list_topics = [&] {
     const auto send = [&](auto done) {
-      rpc->Call(ports.back(), "/quorate.v1.Admin/ListTopics", "", kLongWait, std::move(done));
+      rpc->Call(ports.back(), "/quorate.v1.Admin/ListTopics", "", kLoginsWait, std::move(done));
     };
     return Await<absl::StatusOr<std::string>>(send).status();
   };
@@ -84,7 +84,7 @@ TEST_CASE("A deleted credential's connections close, and no others", "[logins]")
   const auto admin = AdminClient::Create({.servers = {ports.front()}, .security = cluster->client_security()}).value();
   REQUIRE(admin->AlterScramUsers({{.name = "alice"}}).value().front() == absl::OkStatus());
   CHECK(of_alice.IsClosed());
-  CHECK(testing::WaitUntil([&] { return !list_topics().ok(); }, kLongWait));
+  CHECK(testing::WaitUntil([&] { return !list_topics().ok(); }, kLoginsWait));
   CHECK(of_bob.Ask<wire::MetadataResponse>(wire::MetadataRequest(), 12).brokers.size() == 1);
 }
 
@@ -105,17 +105,17 @@ TEST_CASE("The HTTP port names only what User:ANONYMOUS may describe", "[logins]
   for (const char* topic : {"payroll", "weather"}) {
     REQUIRE(cluster->CreateTopic({.name = topic, .assignments = {{NodeId(1)}}}) == absl::OkStatus());
     producer->Send({.topic = topic, .value = "x"}, [](const auto& /*stored*/) {});
-    REQUIRE(producer->Flush(kLongWait) == absl::OkStatus());
+    REQUIRE(producer->Flush(kLoginsWait) == absl::OkStatus());
     for (const char* group : {"auditors", "farmers"})
       REQUIRE(admin->AlterGroupOffsets(group, {{.partition = {topic, 0}, .offset = 0}}).ok());
   }
   const auto get = [&](const char* path) {
     const std::string request = absl::StrCat("GET ", path, " HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    return testing::SendBytes(node->http_endpoint().value().port, request, kLongWait).value();
+    return testing::SendBytes(node->http_endpoint().value().port, request, kLoginsWait).value();
   };
   const auto everything = [&] { return get("/metrics") + get("/status.json?topic=payroll") + get("/health/in-sync"); };
   const auto shows = [&](const char* text) {
-    return testing::WaitUntil([&] { return absl::StrContains(everything(), text); }, kLongWait);
+    return testing::WaitUntil([&] { return absl::StrContains(everything(), text); }, kLoginsWait);
   };
   CHECK_THAT(everything(), Contains("quorate_topics") && !Contains("payroll") && !Contains("weather"));
 
