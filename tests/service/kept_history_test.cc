@@ -21,10 +21,10 @@ namespace quorate::kept_history_test {
 namespace {
 
 using matchers::Contains;
-constexpr absl::Duration kPatience = absl::Seconds(60);
+constexpr absl::Duration kHistoryPatience = absl::Seconds(60);
 constexpr absl::Duration kManyAttempts = absl::Seconds(2);
 
-struct Tally final : StateMachine {
+struct RecordCount final : StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     count += static_cast<int>(records.size());
     return absl::OkStatus();
@@ -47,7 +47,7 @@ struct OneAddress {
     Start("first");
     const ProposalMode mode = GENERATE(ProposalMode::kStream, ProposalMode::kUnary);
     client = ProposalClient::CreateTcp({.servers = {address}, .mode = mode}).value();
-    REQUIRE(client->Write("x", {.timeout = kPatience}).status() == absl::OkStatus());
+    REQUIRE(client->Write("x", {.timeout = kHistoryPatience}).status() == absl::OkStatus());
   }
   void Start(const std::string& directory, const std::string& name = "orders") {
     member.reset();
@@ -57,7 +57,7 @@ struct OneAddress {
     options.id = NodeId(1);
     options.clients.emplace();
     member = QuorumMember::OpenTcp(std::move(options)).value();
-    REQUIRE(member->WaitUntilReady(kPatience) == absl::OkStatus());
+    REQUIRE(member->WaitUntilReady(kHistoryPatience) == absl::OkStatus());
   }
   [[nodiscard]] FileStorageOptions Files(const std::string& directory) const {
     return {.path = root / directory, .segment_bytes = 1 << 20};
@@ -68,7 +68,7 @@ struct OneAddress {
 
   const testing::TempDir root;
   const Endpoint address{"", "127.0.0.1", static_cast<uint16_t>(testing::FreePorts(1).front())};
-  Tally tally;
+  RecordCount tally;
   std::unique_ptr<QuorumMember> member;
   std::unique_ptr<ProposalClient> client;
 };
@@ -82,7 +82,7 @@ TEST_CASE_METHOD(OneAddress, "A client calls no other cluster at its address, an
   CHECK(tally.count == 0);
 
   Start("first");
-  CHECK(client->Write("x", {.timeout = kPatience}).status() == absl::OkStatus());
+  CHECK(client->Write("x", {.timeout = kHistoryPatience}).status() == absl::OkStatus());
   CHECK(tally.count == 2);
 }
 
@@ -96,8 +96,8 @@ TEST_CASE_METHOD(OneAddress, "A client follows its cluster's restore and recover
     REQUIRE(FormNewQuorum(Files("first")).status() == absl::OkStatus());
     Start("first");
   }
-  REQUIRE(Read(kPatience) == absl::OkStatus());
-  CHECK(client->Write("x", {.timeout = kPatience}).status() == absl::OkStatus());
+  REQUIRE(Read(kHistoryPatience) == absl::OkStatus());
+  CHECK(client->Write("x", {.timeout = kHistoryPatience}).status() == absl::OkStatus());
   CHECK(tally.count == 2);
 }
 
