@@ -271,6 +271,11 @@ class MetadataImage {
   // All producer ids below it were given to brokers (KIP-730).
   [[nodiscard]] int64_t NextProducerId() const;
 
+  // The leader epoch that began with the partition's last lossy election, or -1. Needs quorate.version 13.
+  [[nodiscard]] int32_t LastLossyEpoch(const PartitionId& id) const;
+  // Where a reader goes on that had reached `offset` in `leader_epoch`. Later lossy elections may have cut the log.
+  [[nodiscard]] int64_t OffsetAfterLosses(const PartitionId& id, int32_t leader_epoch, int64_t offset) const;
+
   // The ACLs and quotas that a filter selects. The callback returns false to stop. SCRAM credentials can't be read.
   void ForEachAcl(const AclFilter& filter, absl::FunctionRef<bool(const AclBinding&)> visit) const;
   void ForEachClientQuota(const ClientQuotaFilter& filter, absl::FunctionRef<bool(const ClientQuota&)> visit) const;

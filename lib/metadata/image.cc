@@ -140,6 +140,20 @@ TopicKind KindIn(const ConfigMap& topic_configs) {
 
 int64_t MetadataImage::NextProducerId() const { return state_->producer_ids().next(); }
 
+int32_t MetadataImage::LastLossyEpoch(const PartitionId& id) const {
+  const metadata::LossRecord* const loss = metadata::LossesOf(*this).Find(id);
+  return loss == nullptr || loss->cuts.empty() ? -1 : loss->cuts.back().leader_epoch;
+}
+
+int64_t MetadataImage::OffsetAfterLosses(const PartitionId& id, int32_t leader_epoch, int64_t offset) const {
+  const metadata::LossRecord* const loss = metadata::LossesOf(*this).Find(id);
+  if (loss == nullptr) return offset;
+  for (const metadata::LogCut& cut : loss->cuts) {
+    if (cut.leader_epoch > leader_epoch) offset = std::min(offset, cut.end);
+  }
+  return offset;
+}
+
 void MetadataImage::ForEachAcl(const AclFilter& filter, absl::FunctionRef<bool(const AclBinding&)> visit) const {
   state_->acls().table()->ForEachMatching(filter, visit);
 }

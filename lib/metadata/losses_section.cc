@@ -1,7 +1,5 @@
 #include "metadata/losses_section.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 #include "metadata/digest.h"
 #include "metadata/image_state.h"
@@ -42,20 +40,6 @@ absl::Status LossesSection::Apply(const RemoveTopicRecord& record, const ImageSt
     return id.topic == record.id;
   });
   return absl::OkStatus();
-}
-
-int32_t LossesSection::LastEpoch(const PartitionId& id) const {
-  const LossRecord* const loss = Find(id);
-  return loss == nullptr || loss->cuts.empty() ? -1 : loss->cuts.back().leader_epoch;
-}
-
-int64_t LossesSection::Surviving(const PartitionId& id, int32_t epoch, int64_t offset) const {
-  const LossRecord* const loss = Find(id);
-  if (loss == nullptr) return offset;
-  for (const LogCut& cut : loss->cuts) {
-    if (cut.leader_epoch > epoch) offset = std::min(offset, cut.end);
-  }
-  return offset;
 }
 
 std::optional<Record> LossesSection::Cursor::Next(const ImageState& image) {

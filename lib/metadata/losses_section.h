@@ -7,7 +7,6 @@
 #ifndef QUORATE_METADATA_LOSSES_SECTION_H_
 #define QUORATE_METADATA_LOSSES_SECTION_H_
 
-#include <cstdint>
 #include <optional>
 
 #include "absl/status/status.h"
@@ -41,10 +40,6 @@ class LossesSection {
 
   // Null if the partition has no entry.
   [[nodiscard]] const LossRecord* Find(const PartitionId& id) const { return losses_.Find(id); }
-  // The leader epoch of the partition's last cut, or -1.
-  [[nodiscard]] int32_t LastEpoch(const PartitionId& id) const;
-  // Where a reader goes on that had reached `offset` in the leader epoch `epoch`, given the cuts of later epochs.
-  [[nodiscard]] int64_t Surviving(const PartitionId& id, int32_t epoch, int64_t offset) const;
 
   // The values mean nothing.
   [[nodiscard]] const PersistentMap<PartitionId, bool>& unconfirmed() const { return unconfirmed_; }

@@ -447,10 +447,10 @@ TEST_CASE("a reader returns to the lowest end of the lossy elections that it has
   const MetadataImagePtr image = c.image();
   const metadata::LossesSection& losses = metadata::LossesOf(*image);
   CHECK(losses.Find(c.id)->cuts.size() < epochs.size());
-  CHECK(losses.Surviving(c.id, -1, 5) == 5);
-  CHECK(losses.Surviving(c.id, -1, 500) == 10);
-  CHECK(losses.Surviving(c.id, epochs[17], 500) == 190);
-  CHECK(losses.Surviving(c.id, epochs.back(), 500) == 500);
+  CHECK(image->OffsetAfterLosses(c.id, -1, 5) == 5);
+  CHECK(image->OffsetAfterLosses(c.id, -1, 500) == 10);
+  CHECK(image->OffsetAfterLosses(c.id, epochs[17], 500) == 190);
+  CHECK(image->OffsetAfterLosses(c.id, epochs.back(), 500) == 500);
 }
 
 TEST_CASE("an unclean election takes the best log that was reported") {

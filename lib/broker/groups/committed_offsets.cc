@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/invariant.h"
-#include "metadata/losses_section.h"
 #include "wire/errors.h"
 
 namespace quorate::groups {
@@ -216,7 +215,7 @@ wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, const Group& gr
       }
       reply.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
       if (error != wire::kNone) continue;
-      const int32_t lossy_epoch = metadata::LossesOf(*event->image).LastEpoch({known->id, partition.partition_index});
+      const int32_t lossy_epoch = event->image->LastLossyEpoch({known->id, partition.partition_index});
       changes.push_back({.key = {group.id(), std::string(known->name), partition.partition_index},
                          .value = {.offset = partition.committed_offset,
                                    .leader_epoch = partition.committed_leader_epoch,
@@ -263,8 +262,7 @@ Partition CommittedOffsets::FetchOne(const MetadataImage& image, const std::opti
   const auto found = offsets->second.find(index);
   if (found == offsets->second.end() || IsOrphan(topic, found->second)) return response;
   const OffsetValue& stored = found->second;
-  response.committed_offset =
-      metadata::LossesOf(image).Surviving({topic->id, index}, stored.lossy_epoch, stored.offset);
+  response.committed_offset = image.OffsetAfterLosses({topic->id, index}, stored.lossy_epoch, stored.offset);
   if (response.committed_offset == stored.offset) response.committed_leader_epoch = stored.leader_epoch;
   response.metadata = stored.metadata;
   return response;

@@ -9,7 +9,6 @@
 #include <variant>
 
 #include "broker/serve/offset_handlers.h"
-#include "metadata/losses_section.h"
 #include "wire/messages/log_offsets.h"
 
 namespace quorate::broker {
@@ -137,7 +136,7 @@ DescribedOffsets::Group ListStartOffsets(const MetadataImage& image, const group
   for (const wire::ShareGroupStateResponse::Progress& each : state.summary) {
     // The stored state stays as it is until the group next fetches.
     const PartitionId id{TopicId(each.topic_id), each.partition};
-    const int64_t start = metadata::LossesOf(image).Surviving(id, each.leader_epoch, each.start_offset);
+    const int64_t start = image.OffsetAfterLosses(id, each.leader_epoch, each.start_offset);
     known[id] = {each.partition,
                  start,
                  std::max(each.leader_epoch, 0),

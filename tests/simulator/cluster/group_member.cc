@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "metadata/losses_section.h"
 #include "wire/errors.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/group_offsets.h"
@@ -82,7 +81,7 @@ void GroupMember::Sync(int coordinator) {
 int64_t GroupMember::StoredOffset(const wire::OffsetFetchResponse::Partition& found) const {
   const MetadataImage& image = cluster_->image();
   const std::optional<TopicInfo> topic = image.FindTopic(kPermanentTopic);
-  const bool was_cut = topic.has_value() && metadata::LossesOf(image).LastEpoch({topic->id, partition_}) >= 0;
+  const bool was_cut = topic.has_value() && image.LastLossyEpoch({topic->id, partition_}) >= 0;
   const std::vector<RecordId> named = MarkersIn(found.metadata.value_or(""));
   return was_cut && !named.empty() ? named.front() : found.committed_offset;
 }
