@@ -134,9 +134,9 @@ TEST_CASE("A client needs CLUSTER_ACTION to see past the high watermark or to ad
   wire::ProduceRequest produce = cluster.ProduceTo("open");
   wire::FetchRequest fetch = cluster.FetchOf("open");
   cluster.Crash(follower);
-  produce.acks = 1;
+  produce.timeout_ms = 1;  // so that the record is still above the high watermark afterwards
   REQUIRE(cluster.AskAs<wire::ProduceResponse>("ann", leader, produce).responses[0].partition_responses[0].error_code ==
-          0);
+          wire::kRequestTimedOut);
 
   fetch.replica_id = fetch.replica_state.replica_id = follower;
   fetch.topics[0].partitions[0].fetch_offset = 1;
