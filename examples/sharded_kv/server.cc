@@ -69,11 +69,10 @@ absl::StatusOr<int> Listen(uint16_t port) {
 
 // Fails until three instances have registered.
 void TryToCreateTopic(q::Node& node) {
-  const q::NewTopic topic{
-      .name = kTopic,
-      .partitions = 12,
-      .replication_factor = 3,
-      .configs = {{"quorate.data.plane", "replicated"}, {"quorate.lease.ms", "0"}}};
+  const q::NewTopic topic{.name = kTopic,
+                          .partitions = 12,
+                          .replication_factor = 3,
+                          .configs = {{"quorate.data.plane", "replicated"}, {"quorate.lease.ms", "0"}}};
   node.CreateTopics({topic}, /*validate_only=*/false, absl::Seconds(5), [](const auto&) {});
 }
 
