@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_cat.h"
 #include "controller/configs.h"
 #include "controller/placement.h"
 #include "metadata/default_replicas.h"
@@ -45,6 +46,7 @@ size_t FactorToGrowTo(const ControllerConfig& config, const MetadataImage& image
   }
   // Restored metadata may have forgotten an operator's choice.
   if (metadata::FactorChoiceOf(image, topic.id) != FactorChoice::kCluster || image.has_unconfirmed_recovery()) return 0;
+  if (const int32_t declared = DeclaredFactor(image, topic); declared > 0) return static_cast<size_t>(declared);
   const size_t listed = image.KindOf(topic.id) == TopicKind::kRecords ? 0 : ListedMembers(image);
   return listed > 0 ? listed : kUnnamedFactorMax;
 }
@@ -57,6 +59,12 @@ int32_t NamedDefaultFactor(const ControllerConfig& config, const MetadataImage& 
   if (config.default_replication_factor != -1 || kind != TopicKind::kRecords) return config.default_replication_factor;
   const int32_t of_brokers = metadata::DefaultOfBrokers(image, metadata::kNamedFactorFeature);
   return of_brokers > 0 ? of_brokers : -1;
+}
+
+int32_t DeclaredFactor(const MetadataImage& image, const TopicInfo& topic) {
+  const bool is_kafka = image.KindOf(topic.id) == TopicKind::kRecords;
+  return metadata::DefaultOfBrokers(
+      image, absl::StrCat(is_kafka ? metadata::kKafkaTopicFeaturePrefix : metadata::kTopicFeaturePrefix, topic.name));
 }
 
 absl::StatusOr<std::vector<ReplicaList>> PlaceUnnamed(Draft& draft, TopicKind kind, absl::string_view topic,

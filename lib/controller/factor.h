@@ -32,6 +32,9 @@ bool IsInternal(absl::string_view topic);
 // default.replication.factor: the controller's, or else, for a Kafka topic, the brokers' highest. -1 if it is unset.
 int32_t NamedDefaultFactor(const ControllerConfig& config, const MetadataImage& image, TopicKind kind);
 
+// The highest number of replicas that a registered instance's declaration names for the topic, or 0.
+int32_t DeclaredFactor(const MetadataImage& image, const TopicInfo& topic);
+
 // Places a new topic for which nobody has named a factor.
 absl::StatusOr<std::vector<ReplicaList>> PlaceUnnamed(Draft& draft, TopicKind kind, absl::string_view topic,
                                                       int32_t partitions, Random& random);

@@ -182,10 +182,10 @@ void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(
   raft_topics::PlaneOptions raft{.configure_host = std::move(configure_host)};
   member->features.push_back({std::string(metadata::kDeclaringFeature)});
   for (const DeclaredTopic& topic : topics) {
-    if (topic.replicas != kDefaultReplicas) member->topics_with_factor.insert(topic.name);
     const bool is_kafka = topic.kind == TopicKind::kRecords;
-    member->features.push_back(
-        {absl::StrCat(is_kafka ? metadata::kKafkaTopicFeaturePrefix : metadata::kTopicFeaturePrefix, topic.name)});
+    member->features.push_back(metadata::FeatureOfDefault(
+        absl::StrCat(is_kafka ? metadata::kKafkaTopicFeaturePrefix : metadata::kTopicFeaturePrefix, topic.name),
+        topic.replicas == kDefaultReplicas ? 0 : topic.replicas));
     if (topic.state_machines != nullptr) raft.topics[topic.name] = {topic.state_machines, topic.configure_group};
   }
   if (!raft.topics.empty()) member->raft = raft_topics::Plane::Make(std::move(raft));

@@ -248,6 +248,21 @@ TEST_CASE("an application's topic takes a replica for each listed member, and an
   CHECK(create("jobs", "ownership").replication_factor == 1);
 }
 
+TEST_CASE("a declaration that comes to name the replicas limits its topic's growth") {
+  const int declared = GENERATE(1, 2);
+  const auto member = [](int listed, int replicas) {
+    return std::vector<FeatureRange>{metadata::FeatureOf(metadata::Hosting::kApplication),
+                                     metadata::FeatureOfDefault(metadata::kListedMembersFeature, listed),
+                                     metadata::FeatureOfDefault("topic:log", replicas)};
+  };
+  DefaultsCluster c;
+  c.StartWith(1, member(1, 0));
+  const PartitionId log{c.Create({"log", 1, -1, {}, {{std::string(kDataPlaneKey), "replicated"}}}).id, 0};
+  for (const int id : {2, 3}) c.StartWith(id, member(3, declared));
+  for (const int id : {1, 2, 3}) c.Report(id);
+  CHECK(std::ssize(c.At(log).replicas) == declared);
+}
+
 TEST_CASE("an unset min.insync.replicas is 2 from three replicas on, once no leader has release 1.1") {
   const bool is_new = GENERATE(true, false);
   DefaultsCluster c(AtLevel(is_new ? kQuorateVersionMax : kQuorateVersionSafeDefaults - 1));

@@ -483,6 +483,21 @@ TEST_CASE("A declared topic with data takes a replica for each listed member", "
   CHECK(testing::WaitUntil([&] { return first.Problems().empty(); }, kLongWait));
 }
 
+TEST_CASE("Beside unlisted instances, a topic's only copy is reported unless it is declared", "[embedding][declared]") {
+  const bool is_meant = GENERATE(false, true);
+  const Shop shop;
+  const auto make = [](const auto&) { return ReplicaMachine(std::make_unique<Counter>()); };
+  std::vector<std::unique_ptr<ClusterMember>> members;
+  for (const int id : {1, 2}) {
+    ClusterMemberOptions options = shop.Options(id);
+    options.topics = {{.name = "carts", .partitions = 1, .state_machines = make}};
+    if (is_meant) options.topics.front().replicas = 1;
+    members.push_back(ClusterMember::Open(std::move(options)).value());
+    REQUIRE(members.back()->WaitUntilReady(kLongWait) == absl::OkStatus());
+  }
+  CHECK(std::ranges::count(members.back()->Problems(), "single_copy", &HealthProblem::kind) == (is_meant ? 0 : 1));
+}
+
 TEST_CASE("A sole replica can't be spared before one of its new replicas has caught up", "[embedding]") {
   PartitionInfo partition{.replicas = {NodeId(1), NodeId(2), NodeId(3)}, .isr = {NodeId(1)}, .leader = NodeId(1)};
   partition.adding_replicas = {NodeId(2), NodeId(3)};

@@ -9,7 +9,6 @@
 
 #include <functional>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -54,9 +53,8 @@ struct MemberAdapters {
 struct MemberParts {
   std::string cluster_name = {};  // a worker has no directory to read it from
   bool is_worker = false;
-  bool has_data_planes = true;                                 // they need the controllers
-  std::vector<FeatureRange> features = {};                     // for the registration (metadata/hosting.h)
-  std::set<std::string, std::less<>> topics_with_factor = {};  // their declarations name the replicas
+  bool has_data_planes = true;              // they need the controllers
+  std::vector<FeatureRange> features = {};  // for the registration (metadata/hosting.h)
   std::shared_ptr<DataPlane> plane = {};
   std::function<std::vector<HealthProblem>(const MetadataImage& image)> topic_problems = {};
   std::shared_ptr<raft_topics::Plane> raft = {};  // null unless the instance stores replicas of Raft groups

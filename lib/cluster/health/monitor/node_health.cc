@@ -83,14 +83,6 @@ RollResult AskForMetadata(requests::Requests& requests, Instant deadline,
 
 }  // namespace
 
-NodeHealth::NodeHealth(const NodeOptions& options, const NodeDependencies& dependencies, Sources sources)
-    : options_(options),
-      dependencies_(dependencies),
-      sources_(std::move(sources)),
-      single_copies_(options.id, options.default_replication_factor,
-                     dependencies.member == nullptr ? SingleCopies::Names() : dependencies.member->topics_with_factor) {
-}
-
 int32_t NodeHealth::file_min_isr() const {
   if (!options_.properties.contains(metadata::kMinIsrKey)) return kUnsetMinIsr;
   return static_cast<int32_t>(config::BrokerNumber(options_.properties, metadata::kMinIsrKey));

@@ -41,7 +41,8 @@ class NodeHealth {
   };
 
   // `options` and `dependencies` must outlive it.
-  NodeHealth(const NodeOptions& options, const NodeDependencies& dependencies, Sources sources);
+  NodeHealth(const NodeOptions& options, const NodeDependencies& dependencies, Sources sources)
+      : options_(options), dependencies_(dependencies), sources_(std::move(sources)) {}
 
   void NoteStopped() { is_stopped_ = true; }
 
@@ -65,7 +66,7 @@ class NodeHealth {
   const NodeDependencies& dependencies_;
   const Sources sources_;
   const raft_topics::PlaneHealth plane_{sources_.plane};
-  const SingleCopies single_copies_;
+  const SingleCopies single_copies_{options_.default_replication_factor};
   const absl::Time started_at_ = dependencies_.clock->WallNow();
   std::atomic<bool> is_stopped_{false};
 };

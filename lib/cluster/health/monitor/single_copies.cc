@@ -53,8 +53,7 @@ std::vector<HealthProblem> SingleCopies::Problems(const MetadataImage& image) co
 std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const {
   controller::ControllerConfig config;
   config.default_replication_factor = default_factor_;
-  const BrokerInfo* const self = image.FindBroker(self_);
-  std::vector<absl::string_view> old;
+  std::vector<absl::string_view> staying;
   std::vector<absl::string_view> growing;
   image.ForEachTopic([&](const TopicInfo& topic) {
     const metadata::FactorChoice choice = metadata::FactorChoiceOf(image, topic.id);
@@ -63,18 +62,17 @@ std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const 
         controller::IsInternal(topic.name) || !HasSingleCopy(image, topic.id)) {
       return true;
     }
-    if (choice == metadata::FactorChoice::kCluster) {
-      if (controller::ReplicasWanted(config, image, topic) > 1) growing.push_back(topic.name);
+    if (controller::ReplicasWanted(config, image, topic) > 1) {
+      growing.push_back(topic.name);
       return true;
     }
-    // Only the hosts of an application's topic know whether its declaration names the replicas.
-    if (kind != TopicKind::kRecords && (self == nullptr || !metadata::CanHost(*self, kind, topic.name))) return true;
-    const bool is_named = declared_.contains(topic.name) || controller::NamedDefaultFactor(config, image, kind) == 1;
-    if (!is_named && HasSeveralHosts(image, kind, topic.name)) old.push_back(topic.name);
+    const bool is_named =
+        controller::DeclaredFactor(image, topic) > 0 || controller::NamedDefaultFactor(config, image, kind) == 1;
+    if (!is_named && HasSeveralHosts(image, kind, topic.name)) staying.push_back(topic.name);
     return true;
   });
   std::vector<HealthProblem> problems;
-  if (!old.empty()) problems.push_back(MakeProblem("single_copy", SingleCopiesText(old)));
+  if (!staying.empty()) problems.push_back(MakeProblem("single_copy", SingleCopiesText(staying)));
   if (!growing.empty()) problems.push_back(MakeProblem("single_copy/growing", SingleCopiesText(growing) + " so far"));
   return problems;
 }
