@@ -25,6 +25,7 @@
 #include "controller/placement.h"
 #include "controller/raft_topics.h"
 #include "controller/terms.h"
+#include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_state.h"
@@ -115,8 +116,11 @@ absl::Status CheckNotDeclared(const std::string& name, const MetadataImage& imag
     return declarer == kNoNode;
   });
   if (declarer == kNoNode) return absl::OkStatus();
-  return MakeKafkaError(kInvalidTopicException, absl::StrCat("Node ", declarer.value(), " declares '", name,
-                                                             "' as its application's topic; choose another name."));
+  const bool was_deleted = metadata::FindDeletedTopic(image, name) != nullptr;
+  return MakeKafkaError(
+      kInvalidTopicException,
+      absl::StrCat("Node ", declarer.value(), " declares '", name, "' as its application's topic; ",
+                   was_deleted ? "quorate health prints the command that creates it again." : "choose another name."));
 }
 
 absl::StatusOr<std::vector<ReplicaList>> Place(const AskedTopic& asked, const ControllerConfig& config, Random& random,

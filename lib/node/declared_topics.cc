@@ -5,9 +5,11 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "cluster/sharded_state/plane.h"
@@ -102,6 +104,24 @@ std::vector<std::string> DifferencesFrom(const NewTopic& wanted, const TopicInfo
 
 std::string DeclaredSubject(const NewTopic& wanted, NodeId self) {
   return absl::StrCat("the topic ", wanted.name, ", which node ", self.value(), " declares, ");
+}
+
+std::string ShellWord(absl::string_view text) {
+  const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("._-=,", c); };
+  if (std::ranges::all_of(text, is_plain)) return std::string(text);
+  return absl::StrCat("'", absl::StrReplaceAll(text, {{"'", R"('\'')"}}), "'");
+}
+
+// A bare --create would give a Kafka topic with the cluster's partitions and retention.
+std::string RemedyForDeleted(const NewTopic& wanted) {
+  std::string remedy = absl::StrCat(
+      "Restore it from a backup, or stop declaring it. To begin it empty, run quorate topics --create --topic ",
+      wanted.name, " --partitions ", wanted.partitions);
+  if (wanted.replication_factor != kDefaultReplicas)
+    absl::StrAppend(&remedy, " --replication-factor ", wanted.replication_factor);
+  for (const auto& [key, value] : wanted.configs)
+    absl::StrAppend(&remedy, " --config ", ShellWord(absl::StrCat(key, "=", value)));
+  return remedy;
 }
 
 // An ownership topic has no data, so it needs no copies. Without a declared number, the notice `single_copy` applies.
@@ -312,7 +332,7 @@ std::vector<HealthProblem> DeclaredTopics::Problems(const MetadataImage& image) 
       const bool needs_others = unseen_.contains(wanted.name) && needing_others_.contains(wanted.name);
       problems.push_back(MakeProblem(needs_others ? "topic_missing/others" : "topic_missing", std::move(absent)));
     } else if (!topic.has_value()) {
-      problems.push_back(MakeProblem("topic_missing/deleted", subject + "was deleted"));
+      problems.push_back(MakeProblem("topic_missing/deleted", subject + "was deleted", RemedyForDeleted(wanted)));
     } else {
       if (auto few = CheckDeclaredCopies(wanted, *topic, image, subject)) problems.push_back(*std::move(few));
       if (const std::vector<std::string> found = DifferencesFrom(wanted, *topic, image); !found.empty())

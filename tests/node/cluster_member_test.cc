@@ -129,6 +129,11 @@ TEST_CASE("Each topic's calls reach its own data plane, and a deleted topic stay
   CHECK(Soon([&] { return jobs.owned == 3; }));
   CHECK(logs.owned == 0);
   CHECK_THAT(ProblemsText(*member), matchers::Contains("was deleted"));
+  const std::vector<HealthProblem> problems = member->Problems();
+  const auto missing = std::ranges::find(problems, "topic_missing", &HealthProblem::kind);
+  REQUIRE(missing != problems.end());
+  CHECK_THAT(missing->remedy, matchers::Contains("--create --topic logs --partitions 2") &&
+                                  matchers::Contains("--config quorate.data.plane=replicated"));
 }
 
 TEST_CASE("Declared topics may together exceed one request", "[cluster_member]") {
