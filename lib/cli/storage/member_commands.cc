@@ -25,7 +25,7 @@ int ShowBackup(const absl::StatusOr<BackupInfo>& backup, absl::string_view verdi
                << "\nState:      " << (backup->is_database ? "a database, " : "a snapshot, ") << backup->bytes
                << " bytes\nConfirmed:  "
                << (backup->is_confirmed ? "yes, a majority of the voters had this state"
-                                        : "no, by no comparison of the replicas")
+                                        : "no, a majority of the voters did not show this state")
                << '\n'
                << verdict << '\n';
   return kExitOk;
