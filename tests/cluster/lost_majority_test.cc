@@ -75,6 +75,9 @@ TEST_CASE("After two of three voters lose their disks, recovery reports the lost
         absl::StrCat("console-consumer --partition 0 --offset earliest --topic ", topic, " --max-messages ", count),
         1));
   };
+  // Only empty directories are left of "doomed", so the operator has to give its records up.
+  CHECK_THAT(cluster.Run(cluster.Client("leader-election --election-type unclean --topic doomed --partition 0", 1)),
+             Contains("Successfully completed"));
   for (const std::string topic : {"copied", "doomed", "aside"}) {
     cluster.Run("echo three | " + cluster.Client("console-producer --topic " + topic, 1));
   }
@@ -104,7 +107,7 @@ TEST_CASE("Rejoined replicas get the new records, and their old tail can be impo
   const std::string read = "console-consumer --partition 0 --offset earliest ";
   for (int id : {1, 2, 3}) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
-  run("topics --create --topic t --replica-assignment 2:3:1");
+  run("topics --create --topic t --replica-assignment 2:3:1 --config min.insync.replicas=1");
   run("topics --create --topic rescued --replica-assignment 3");
   REQUIRE(cluster.WaitUntilKnown("rescued", {1, 2, 3}));
   write("first", 1);
