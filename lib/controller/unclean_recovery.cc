@@ -92,6 +92,14 @@ ReplicaList WithoutProofOfNoUse(const MetadataImage& image, const LogReports& re
   return unproven;
 }
 
+// With a quorum recovery, the operator has chosen to go on from what is left.
+bool IsPartialCopy(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
+                   const PartitionInfo& partition, NodeId replica) {
+  return image.KindOf(id.topic) == TopicKind::kRecords &&
+         reports.FindReport(image, id, partition, replica)->doubt == LogDoubt::kLost &&
+         !AwaitsFirstLeader(partition, metadata::LastRecovery(image).leader_epoch);
+}
+
 // Returns why the report costs the replica its place in the ISR or the ELR, or an empty string if it doesn't.
 absl::string_view LossOfClaim(TopicKind kind, const PartitionInfo& partition, NodeId broker,
                               const ReportLogsRequest::Partition& reported) {
@@ -243,6 +251,11 @@ Verdict Judge(const MetadataImage& image, const LogReports& reports, const Parti
                                          "these brokers: ",
                                          JoinBrokers(unproven), "; if they are lost, run an unclean election")};
     }
+  }
+  if (log.end > 0 && mode != ElectionMode::kUnclean && IsPartialCopy(image, reports, id, partition, best)) {
+    return {std::nullopt, absl::StrCat("the best log, on broker ", best.value(),
+                                       ", is an unfinished copy in a new directory; the election waits for the former "
+                                       "directories; if they are lost, run an unclean election")};
   }
   return {PartitionTarget{partition.isr, ElectionMode::kRecovery, std::nullopt, kNoNode, best},
           DescribeWinner("no replica can prove that it is complete", best, log)};

@@ -38,7 +38,8 @@ endif()
 quorate_room(node
   SOURCES record_access.cc
   COLD_SOURCES kafka_node.cc kafka_plane.cc log_dirs.cc record_settings.cc ../broker/oauth/node_tokens.cc
-          former_log_dirs.cc lost_metadata.cc lost_replicas.cc ../broker/reports/disk_report.cc
+          former_log_dirs.cc lost_metadata.cc lost_replicas.cc partial_copies.cc
+          ../broker/reports/disk_report.cc
           ../broker/reports/journal_logs.cc transfer/import_checks.cc transfer/partition_export.cc
           transfer/partition_import.cc transfer/replica_importer.cc transfer/stopped_node.cc
           transfer/stored_metadata.cc

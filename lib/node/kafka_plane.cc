@@ -100,6 +100,7 @@ absl::Status KafkaPlane::Open() {
   std::set<std::string> ids;
   for (const LogDirs::Directory& directory : directories_) ids.insert(directory.id.ToString());
   lost_ = std::make_shared<LostReplicas>(given_.files, home, records->is_blank, *journal_, ids);
+  partial_ = std::make_shared<PartialCopies>(given_.options->id, given_.files, home, ids);
   lost_metadata_ = std::make_unique<LostMetadata>(given_.files, home,
                                                   HasUnusedMetadataLog(*given_.options, given_.files), *journal_);
   broker::FormerDirectories former{.emptied = std::move(records->emptied)};
@@ -204,7 +205,13 @@ std::shared_ptr<LogReporter> KafkaPlane::MakeLogReporter(Executor* executor) {
       return kUnaccepted;
     return has_place ? kAccepted : kNone;
   };
-  auto logs = std::make_shared<JournalLogs>(journal_.get(), doubts_, std::move(loss_of), executor);
+  // A replica with a place has been in sync, even if the broker stopped before it could note that.
+  auto is_partial = [partial = partial_, self = given_.options->id](const PartitionId& id,
+                                                                    const PartitionInfo& partition) {
+    return !metadata::HasClaim(partition, self) && partial->Contains(id);
+  };
+  auto logs =
+      std::make_shared<JournalLogs>(journal_.get(), doubts_, std::move(loss_of), executor, std::move(is_partial));
   auto reporter =
       std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, given_.requests, std::move(logs));
   log_reporter_ = reporter;
@@ -224,6 +231,7 @@ void KafkaPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   if (!caught_up_ || delta.everything || !delta.broker_configs.empty())
     journal_->SetDirectoryPolicy(DirectoryPolicyOf(*image, given_.options->id, properties_));
   doubts_->OnMetadata(image, delta);
+  partial_->OnMetadata(*image, delta);
   replicas_->OnMetadata(image, delta);
   if (delta.everything || delta.features_changed || !delta.topic_configs.empty() || !delta.broker_configs.empty())
     replicas_->OnSettingsChanged();
@@ -234,6 +242,8 @@ void KafkaPlane::CheckStoredLogs() {
   absl::Status ahead = CheckLeaderEpochs(given_.options->id, stored, *given_.requests->Image());
   is_ahead_of_metadata_ = !ahead.ok();
   if (!ahead.ok()) return Fail(std::move(ahead));
+  // On a full disk the list holds until the next start, which is better than not starting.
+  partial_->Add(*given_.requests->Image(), std::bind_front(&LostReplicas::BeganEmpty, lost_)).IgnoreError();
   lost_->Judge(given_.options->id, *given_.requests->Image(), stored);
   lost_metadata_->Judge(*given_.requests->Image(), stored);
 }

@@ -19,6 +19,7 @@
 #include "node/log_dirs.h"
 #include "node/lost_metadata.h"
 #include "node/lost_replicas.h"
+#include "node/partial_copies.h"
 #include "node/protocol_server.h"
 #include "node/record_access.h"
 
@@ -45,6 +46,7 @@ class KafkaPlane final : public RecordPlane {
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;
   void OnRegistered(BrokerEpoch epoch) override {
     doubts_->OnRegistered(epoch);
+    partial_->OnRegistered(epoch);
     clients_->OnRegistered(epoch);
   }
   bool OnCaughtUp(const MetadataImage& image) override;
@@ -83,6 +85,7 @@ class KafkaPlane final : public RecordPlane {
   std::atomic<bool> refuses_directories_{false};
   std::shared_ptr<broker::LogDoubts> doubts_;
   std::shared_ptr<LostReplicas> lost_;
+  std::shared_ptr<PartialCopies> partial_;
   std::unique_ptr<LostMetadata> lost_metadata_;
   std::vector<std::unique_ptr<File>> locks_;  // the lock files of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;

@@ -105,11 +105,11 @@ LostReplicas::LostReplicas(FileSystem* files, std::string metadata_path, bool is
       is_blank_(is_blank),
       listed_(ReadLostReplicas(files_, metadata_path_)) {
   std::set<std::string> gone;
-  has_suspects_ = is_blank_;
+  if (is_blank_) suspects_.emplace(kAllSuspectLine);
   for (const absl::string_view line : absl::StrSplit(listed_, '\n')) {
     holds_all_ = holds_all_ || line == kAllHeldLine;
     const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');
-    has_suspects_ = has_suspects_ || words[0] == "?";
+    if (words[0] == "?") suspects_.emplace(line);
     if (words.size() == 2 && words[0] == "?gone") gone.emplace(words[1]);
     if (words.size() == 2 && words[0] == "?awaited") awaited_.emplace(words[1]);
     if (words.size() < 3 || (words[0] != "?held" && words[0] != "?emptied")) continue;
@@ -123,7 +123,7 @@ LostReplicas::LostReplicas(FileSystem* files, std::string metadata_path, bool is
   NoteReturnedDirectories(directories);
   // A directory that has only stood in for an awaited one never had the records.
   if (awaited_.empty()) awaited_ = std::move(gone);
-  if (held_.empty() && emptied_.empty() && !holds_all_) return;
+  if (held_.empty() && emptied_.empty() && suspects_.empty() && !holds_all_) return;
   for (const journal::KnownPartition& log : journal.Partitions()) {
     if (log.end == Offset(0)) continue;
     const PartitionId id{TopicId(log.key.topic), log.key.partition};
@@ -143,12 +143,17 @@ void LostReplicas::NoteReturnedDirectories(const std::set<std::string>& present)
   returned_ = std::exchange(emptied_, {});
 }
 
+bool LostReplicas::BeganEmpty(const PartitionId& id) const {
+  if (suspects_.empty() || with_records_.contains(id)) return false;
+  return suspects_.contains(kAllSuspectLine) || suspects_.contains(SuspectLine({id.topic.value(), id.partition}));
+}
+
 bool LostReplicas::IsEmptied(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const {
   if (image.quorate_version() < metadata::kQuorateVersionDoubts) return false;
   const MutexLock lock(mutex_);
   const auto emptied = emptied_.find(id);
   if (emptied != emptied_.end() && !HasHadLossyElection(image, partition, emptied->second)) return true;
-  return has_suspects_ && !is_judged_;
+  return !suspects_.empty() && !is_judged_;
 }
 
 bool LostReplicas::Holds(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const {

@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -59,6 +60,8 @@ class LostReplicas {
 
   [[nodiscard]] bool holds_any() const { return holds_any_; }  // false if Holds is never true
   [[nodiscard]] bool Holds(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const;
+  // Whether the replica may have been in a directory that this process has started without, and had no records then.
+  [[nodiscard]] bool BeganEmpty(const PartitionId& id) const;
   // Meant for a replica without records. Until Judge, each suspect counts.
   [[nodiscard]] bool IsEmptied(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const;
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
@@ -76,10 +79,10 @@ class LostReplicas {
   const std::string listed_;  // the file at the start
   // Only the constructor changes these five.
   bool holds_any_ = false;
-  std::set<PartitionId> with_records_;  // filled only if the file names held replicas
-  Epochs returned_;                     // those that have their records or their directory again
-  std::set<std::string> awaited_;       // the ids of the directories that the emptied replicas were in
-  bool has_suspects_ = false;
+  std::set<PartitionId> with_records_;           // filled only if a directory is gone
+  Epochs returned_;                              // those that have their records or their directory again
+  std::set<std::string> awaited_;                // the ids of the directories that the emptied replicas were in
+  std::set<std::string, std::less<>> suspects_;  // as lines of the file
 
   mutable Mutex mutex_;
   Epochs held_ QUORATE_GUARDED_BY(mutex_);

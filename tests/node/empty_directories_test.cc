@@ -9,6 +9,7 @@
 #include "node/records_fixture.h"
 #include "wire/errors.h"
 #include "wire/frame.h"
+#include "wire/messages/configs.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/partition_admin.h"
@@ -22,6 +23,8 @@ namespace {
 // partition 0 has records.
 class MountedBrokers : public RecordsCluster {
  public:
+  static constexpr size_t kLargeRecords = 40;
+
   explicit MountedBrokers(int replicas, bool has_metadata_dirs = false) : RecordsCluster(1, 1, replicas) {
     Configure([](NodeOptions& options) {
       options.broker.offsets_topic_partitions = 1;
@@ -45,9 +48,10 @@ class MountedBrokers : public RecordsCluster {
     Write(3);
   }
 
-  void Write(int records) {
+  void Write(int records, const std::string& value = "v") {
     const std::unique_ptr<Producer> producer = MakeProducer(1);
-    for (int i = 0; i < records; ++i) REQUIRE(Send(*producer, {.topic = "orders", .partition = 0, .value = "v"}).ok());
+    for (int i = 0; i < records; ++i)
+      REQUIRE(Send(*producer, {.topic = "orders", .partition = 0, .value = value}).ok());
   }
   size_t CountRecords() { return ReadAll(*MakeConsumer(1), {"orders", 0}).size(); }
   bool IsLed(int32_t p) { return Partition(1, "orders", p)->leader != kNoNode; }
@@ -76,10 +80,26 @@ class MountedBrokers : public RecordsCluster {
     executor().RunFor(absl::Seconds(10));
   }
   void MountWrongVolumes() {
-    RollOut([this](int id) {
-      REQUIRE(At(id).files.Rename(At(id).options.log_dirs.front(), "/right").ok());
-      FormatVolume(id);
-    });
+    RollOut([this](int id) { MountWrongVolume(id); });
+  }
+  // One broker after the other gets a wrong volume, faster than they copy the log.
+  void RemountWhileCopying() {
+    Write(kLargeRecords, std::string(100'000, 'v'));
+    constexpr int8_t kTopic = 2, kBroker = 4;
+    wire::IncrementalAlterConfigsRequest throttle;
+    throttle.resources = {{kTopic, "orders", {{"follower.replication.throttled.replicas", 0, "*"}}},
+                          {kBroker, "2", {{"follower.replication.throttled.rate", 0, "10000"}}}};
+    for (const auto& result : Ask<wire::IncrementalAlterConfigsResponse>(throttle, 1).responses)
+      REQUIRE(result.error_code == wire::kNone);
+    for (const NodeId broker : brokers_) {
+      const int id = broker.value();
+      ControlledShutdown(id, absl::Seconds(30)).IgnoreError();
+      Crash(id);
+      MountWrongVolume(id);
+      REQUIRE(Start(id).ok());
+      REQUIRE(Await([&] { return AllBrokersRunning(); }));
+      executor().RunFor(absl::Seconds(10));
+    }
   }
   void MountRightVolumes() {
     RollOut([this](int id) {
@@ -125,6 +145,10 @@ class MountedBrokers : public RecordsCluster {
 
  private:
   static wire::FindCoordinatorRequest FindGroup() { return {"", 0, {"billing"}}; }
+  void MountWrongVolume(int id) {
+    REQUIRE(At(id).files.Rename(At(id).options.log_dirs.front(), "/right").ok());
+    FormatVolume(id);
+  }
   void FormatVolume(int id) {
     if (!At(id).options.metadata_log_dir.empty()) At(id).options.log_dirs = {"/records"};
     Format(id, At(id).options.log_dirs.front());
@@ -164,6 +188,16 @@ TEST_CASE("An empty directory doesn't lead beside an intact one, although the li
   cluster.MountRightVolumes();
   CHECK(cluster.CountRecords() == 3);
   CHECK(cluster.IsLed(1));
+}
+
+TEST_CASE("An unfinished copy in a new directory doesn't lead, and the partition returns with the right volumes") {
+  MountedBrokers cluster(2, /*has_metadata_dirs=*/GENERATE(false, true));
+  cluster.RemountWhileCopying();
+  REQUIRE_FALSE(cluster.IsLed(0));
+  cluster.RollOut([](int /*id*/) {});
+  REQUIRE_FALSE(cluster.IsLed(0));
+  cluster.MountRightVolumes();
+  CHECK(cluster.CountRecords() == 3 + MountedBrokers::kLargeRecords);
 }
 
 TEST_CASE("A group returns to the end of a lossy election's winner, and its later commits stand") {

@@ -44,13 +44,14 @@ void JournalLogs::Read(const PartitionId& id, const PartitionInfo& partition, Do
     return executor_->Post(
         [reading = std::move(reading), done = std::move(done)]() mutable { std::move(done)(std::move(reading)); });
   }
-  journal_->Open(key, [doubts = doubts_, id, awaits_import, loss,
+  const bool is_partial = is_partial_ != nullptr && is_partial_(id, partition);
+  journal_->Open(key, [doubts = doubts_, id, awaits_import, loss, is_partial,
                        done = std::move(done)](const absl::StatusOr<journal::PartitionState>& state) mutable {
     // Don't report a log that can't be read. If it were reported as empty, the controller could elect a worse replica.
     // The same holds for a log that isn't imported yet. An import gives even an empty log an epoch.
     if (!state.ok() || (awaits_import && state->epochs.empty() && state->end == Offset(0)))
       return std::move(done)(std::nullopt);
-    const bool is_lost = loss == Loss::kSuspected && state->end == Offset(0);
+    const bool is_lost = state->end == Offset(0) ? loss == Loss::kSuspected : is_partial;
     std::move(done)(Reading{DescribeLog(*state), is_lost ? metadata::LogDoubt::kLost : doubts->Of(id)});
   });
 }

@@ -32,11 +32,17 @@ class JournalLogs final : public LogSource {
     kAccepted,    // it is reported as empty and lost
   };
   using LossOf = std::function<Loss(const PartitionId&, const PartitionInfo&)>;
+  // Whether the replica is an unfinished copy in a new directory. Its records are then reported as lost.
+  using IsPartial = std::function<bool(const PartitionId&, const PartitionInfo&)>;
 
-  // `loss_of` may be null.
+  // `loss_of` and `is_partial` may be null.
   JournalLogs(journal::Journal* journal, std::shared_ptr<const broker::LogDoubts> doubts, LossOf loss_of,
-              Executor* executor)
-      : journal_(journal), doubts_(std::move(doubts)), loss_of_(std::move(loss_of)), executor_(executor) {}
+              Executor* executor, IsPartial is_partial = nullptr)
+      : journal_(journal),
+        doubts_(std::move(doubts)),
+        loss_of_(std::move(loss_of)),
+        is_partial_(std::move(is_partial)),
+        executor_(executor) {}
 
   [[nodiscard]] TopicKind kind() const override { return TopicKind::kRecords; }
   [[nodiscard]] metadata::LogDoubt worst_doubt() const override { return doubts_->worst(); }
@@ -53,6 +59,7 @@ class JournalLogs final : public LogSource {
   journal::Journal* const journal_;
   const std::shared_ptr<const broker::LogDoubts> doubts_;
   const LossOf loss_of_;
+  const IsPartial is_partial_;
   Executor* const executor_;
 };
 

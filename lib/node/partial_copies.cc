@@ -1,0 +1,92 @@
+#include "node/partial_copies.h"
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "storage/layout.h"
+
+namespace quorate::node {
+namespace {
+
+constexpr absl::string_view kPartialCopiesName = "partial-copies";
+constexpr uint64_t kPartialCopiesBytesMax = 256u << 20;
+
+}  // namespace
+
+PartialCopies::PartialCopies(NodeId self, FileSystem* files, std::string metadata_path,
+                             const std::set<std::string>& directories)
+    : self_(self),
+      files_(files),
+      metadata_path_(std::move(metadata_path)),
+      directories_(absl::StrJoin(directories, " ") + "\n") {
+  const std::string text =
+      storage::ReadFile(files_, storage::JoinPath(metadata_path_, kPartialCopiesName), kPartialCopiesBytesMax)
+          .value_or("");
+  absl::string_view lines = text;
+  if (!absl::ConsumePrefix(&lines, directories_)) return;
+  for (const absl::string_view line : absl::StrSplit(lines, '\n')) {
+    const std::pair<absl::string_view, absl::string_view> words = absl::StrSplit(line, ' ');
+    const absl::StatusOr<Uuid> topic = Uuid::Parse(words.first);
+    if (int32_t partition = 0; topic.ok() && absl::SimpleAtoi(words.second, &partition))
+      partial_.insert({TopicId(*topic), partition});
+  }
+}
+
+absl::Status PartialCopies::Add(const MetadataImage& image, absl::FunctionRef<bool(const PartitionId&)> began_empty) {
+  std::set<PartitionId> partial;
+  std::string text = directories_;
+  image.ForEachReplicaOf(self_, [&](const PartitionId& id, const PartitionInfo& partition) {
+    const bool is_copied = partition.replicas.size() > 1 && image.KindOf(id.topic) == TopicKind::kRecords;
+    if (!is_copied || !(began_empty(id) || Contains(id))) return true;
+    partial.insert(id);
+    absl::StrAppend(&text, id.topic.value().ToString(), " ", id.partition, "\n");
+    return true;
+  });
+  const bool is_empty = partial.empty();
+  {
+    const MutexLock lock(mutex_);
+    partial_ = std::move(partial);
+  }
+  // A list of other directories stays, because they may return.
+  return is_empty ? absl::OkStatus() : storage::ReplaceFile(files_, metadata_path_, kPartialCopiesName, text);
+}
+
+void PartialCopies::OnRegistered(BrokerEpoch epoch) {
+  const MutexLock lock(mutex_);
+  epoch_ = epoch;
+}
+
+void PartialCopies::OnMetadata(const MetadataImage& image, const MetadataDelta& delta) {
+  const auto is_over = [&](const PartitionId& id) {
+    const std::optional<PartitionInfo> partition = image.FindPartition(id.topic, id.partition);
+    if (!partition.has_value() || !partition->HasReplica(self_)) return true;
+    return partition->leader != kNoNode && partition->InIsr(self_);
+  };
+  {
+    const MutexLock lock(mutex_);
+    // Until this process is unfenced, a place in the ISR may be the former directory's.
+    const BrokerInfo* const broker = image.FindBroker(self_);
+    if (partial_.empty() || broker == nullptr || broker->epoch != epoch_ || broker->fenced) return;
+    if (delta.everything || !delta.brokers.empty() || !delta.topics_deleted.empty()) std::erase_if(partial_, is_over);
+    for (const PartitionId& id : delta.partitions) {
+      if (partial_.contains(id) && is_over(id)) partial_.erase(id);
+    }
+    if (!partial_.empty()) return;
+  }
+  // If the file stays, the next start only distrusts its replicas until they are in sync again.
+  files_->Remove(storage::JoinPath(metadata_path_, kPartialCopiesName)).IgnoreError();
+}
+
+bool PartialCopies::Contains(const PartitionId& id) const {
+  const MutexLock lock(mutex_);
+  return partial_.contains(id);
+}
+
+}  // namespace quorate::node

@@ -1,0 +1,51 @@
+// File: node/partial_copies.h
+//
+// Remembers the replicas that began empty in a new directory, until they have been in sync.
+//
+// A rollout that mounts the wrong volumes restarts one broker after the other. Each copies a part of the log before the
+// last right volume goes. The best of those parts would then win a lossy election, and the returning volumes would have
+// to follow it. So the broker reports such a log as lost, and the controller waits (controller/unclean_recovery.h).
+//
+// The list is in the file `partial-copies` of the metadata directory, and holds only for the directories that it names.
+//
+// Thread-safe. The constructor and Add block, and so does OnMetadata when the last replica is in sync.
+#ifndef QUORATE_NODE_PARTIAL_COPIES_H_
+#define QUORATE_NODE_PARTIAL_COPIES_H_
+
+#include <set>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "base/mutex.h"
+#include "quorate/file_system.h"
+#include "quorate/metadata.h"
+
+namespace quorate::node {
+
+class PartialCopies {
+ public:
+  // `directories` has the ids of the data directories.
+  PartialCopies(NodeId self, FileSystem* files, std::string metadata_path, const std::set<std::string>& directories);
+
+  // Call it once, with current metadata, and before the broker forgets which replicas began empty.
+  absl::Status Add(const MetadataImage& image, absl::FunctionRef<bool(const PartitionId&)> began_empty);
+  void OnRegistered(BrokerEpoch epoch);
+  void OnMetadata(const MetadataImage& image, const MetadataDelta& delta);
+
+  [[nodiscard]] bool Contains(const PartitionId& id) const;
+
+ private:
+  const NodeId self_;
+  FileSystem* const files_;
+  const std::string metadata_path_;
+  const std::string directories_;  // the file's first line
+
+  mutable Mutex mutex_;
+  BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
+  std::set<PartitionId> partial_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_PARTIAL_COPIES_H_
