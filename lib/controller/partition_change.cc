@@ -110,6 +110,15 @@ ElectionMode ModeInForce(const PartitionInfo& current, const PartitionTarget& ta
   return waits ? ElectionMode::kOnline : target.mode;
 }
 
+// The last member of the ISR has acknowledged records with acks=1 alone, and an eligible leader replica lacks them. A
+// cluster that stops and starts in order would lose them, which nobody has asked for while min.insync.replicas is
+// unset.
+bool AwaitsLastMember(const ReplicaList& isr, ElectionMode mode, Acceptable acceptable, const PartitionRules& rules) {
+  if (rules.kind != TopicKind::kRecords || rules.min_isr != kUnsetMinIsr || mode == ElectionMode::kUnclean)
+    return false;
+  return isr.size() == 1 && !acceptable(isr.front()) && rules.image->FindBroker(isr.front()) != nullptr;
+}
+
 }  // namespace
 
 PartitionRules RulesOf(Placer& placer, const TopicId& topic) {
@@ -166,7 +175,9 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   const auto is_doubted = [&](NodeId replica) { return IsAmong(doubted, replica); };
   const auto is_trusted = [&](NodeId replica) { return acceptable(replica) && !is_doubted(replica); };
   const ElectionMode mode = ModeInForce(current, target, doubted, acceptable, rules);
-  const Election election = Elect(current, isr, elr, target.best_log, mode, acceptable, doubted);
+  const Election election = AwaitsLastMember(isr, mode, acceptable, rules)
+                                ? Election()
+                                : Elect(current, isr, elr, target.best_log, mode, acceptable, doubted);
   const bool lossy = election.unclean || election.recovered || (target.is_lossy && election.leader != kNoNode);
   if (election.unclean) recovery = LeaderRecoveryState::kRecovering;
   if (election.leader != kNoNode) {

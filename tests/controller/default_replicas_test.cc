@@ -275,6 +275,31 @@ TEST_CASE("an unset min.insync.replicas is 2 from three replicas on, once no lea
   CHECK(c.At(two).elr.empty());
 }
 
+TEST_CASE("with an unset min.insync.replicas, an eligible replica waits for the last member of the ISR") {
+  DefaultsCluster c;
+  c.Start({1, 2, 3});
+  const PartitionId id = c.CreateOn("t", {1, 2, 3});
+  for (const int broker : {3, 2, 1}) {
+    c.Fence(broker);
+    c.Settle();
+  }
+  REQUIRE(c.At(id).elr == Nodes({2}));
+  const auto resume = [&](int broker) {
+    REQUIRE_FALSE(c.Send(c.Beat(broker)).is_fenced);
+    c.Settle();
+  };
+  resume(2);
+  CHECK(c.At(id).leader == kNoNode);
+  const bool returns = GENERATE(true, false);
+  if (returns) {
+    resume(1);
+  } else {
+    REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(1)}, c.ctx())).ok());
+    c.Settle();
+  }
+  CHECK(c.At(id).leader == NodeId(returns ? 1 : 2));
+}
+
 TEST_CASE("replicas that are being added don't raise an unset min.insync.replicas") {
   DefaultsCluster c;
   c.Start({1, 2, 3});
