@@ -116,13 +116,15 @@ class MountedBrokers : public RecordsCluster {
     REQUIRE(Await([&] { return IsLed(0); }));
   }
 
-  void Commit(int64_t offset, int64_t retention_ms = -1) {
+  void Commit(int64_t offset, int64_t retention_ms = -1, int32_t leader_epoch = -1) {
     wire::OffsetCommitRequest request;
     request.group_id = "billing";
     request.retention_time_ms = retention_ms;
-    request.topics.push_back({"orders", Uuid(), {{0, offset, -1, ""}}});
-    REQUIRE(Await(
-        [&] { return Ask<wire::OffsetCommitResponse>(request, 4).topics.at(0).partitions.at(0).error_code == 0; }));
+    request.topics.push_back({"orders", Uuid(), {{0, offset, leader_epoch, ""}}});
+    const int16_t version = leader_epoch < 0 ? 4 : 6;  // none has both fields
+    REQUIRE(Await([&] {
+      return Ask<wire::OffsetCommitResponse>(request, version).topics.at(0).partitions.at(0).error_code == 0;
+    }));
   }
   int64_t Committed() {
     wire::OffsetFetchRequest request;
@@ -211,6 +213,18 @@ TEST_CASE("A group returns to the end of a lossy election's winner, and its late
   cluster.Commit(3, /*retention_ms=*/GENERATE(-1, 3'600'000));
   cluster.Crash(1);
   REQUIRE(cluster.Start(1).ok());
+  CHECK(cluster.Committed() == 3);
+}
+
+TEST_CASE("A commit after a lossy election returns to its winner's end if the position is from before it") {
+  MountedBrokers cluster(1);
+  const int32_t before = cluster.Partition(1, "orders", 0)->leader_epoch;
+  cluster.MountWrongVolumes();
+  cluster.ElectUncleanly();
+  cluster.Write(4);
+  cluster.Commit(3, -1, before);
+  CHECK(cluster.Committed() == 0);
+  cluster.Commit(3, -1, cluster.Partition(1, "orders", 0)->leader_epoch);
   CHECK(cluster.Committed() == 3);
 }
 

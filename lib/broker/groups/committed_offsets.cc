@@ -215,7 +215,9 @@ wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, const Group& gr
       }
       reply.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
       if (error != wire::kNone) continue;
-      const int32_t lossy_epoch = event->image->LastLossyEpoch({known->id, partition.partition_index});
+      int32_t lossy_epoch = event->image->LastLossyEpoch({known->id, partition.partition_index});
+      // A consumer may commit after an election what it has read before, as when it closes.
+      if (partition.committed_leader_epoch >= 0) lossy_epoch = std::min(lossy_epoch, partition.committed_leader_epoch);
       changes.push_back({.key = {group.id(), std::string(known->name), partition.partition_index},
                          .value = {.offset = partition.committed_offset,
                                    .leader_epoch = partition.committed_leader_epoch,
