@@ -150,7 +150,8 @@ TEST_CASE("A survivor that was silent during a second founding keeps its records
           "[quorum][slow]") {
   EmptyDisks cluster(3);
   const bool keeps_directory_id = GENERATE(false, true);
-  if (!keeps_directory_id) cluster.ListSeats(3);
+  cluster.adjust = [](QuorumOptions& options) { options.founding = Founding::kMajority; };
+  if (!keeps_directory_id) cluster.ListSeats(3, Founding::kMajority);
   cluster.StartAll();
   cluster.WriteToAll("7");
   if (GENERATE(false, true)) REQUIRE(cluster.TakeSnapshot(1).ok());
