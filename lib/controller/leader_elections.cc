@@ -1,5 +1,6 @@
 #include "controller/leader_elections.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -15,6 +16,7 @@
 #include "metadata/image_state.h"
 #include "quorate/limits.h"
 #include "quorate/metadata.h"
+#include "quorate/migration.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -37,6 +39,20 @@ absl::Status NotNeeded() {
   return MakeKafkaError(wire::kElectionNotNeeded, "Leader election not needed for topic partition.");
 }
 
+// A new controller has no reports at first, and would elect an empty replica as readily as the one with the records.
+// Returns a candidate that hasn't reported, or kNoNode if there is none, or nothing to choose.
+NodeId FindSilentRival(const PartitionId& id, const PartitionInfo& partition, const LogReports& reports,
+                       const MetadataImage& image, Acceptable can_lead) {
+  if (image.quorate_version() < kQuorateVersionSafeDefaults || image.KindOf(id.topic) != TopicKind::kRecords ||
+      AwaitsImport(partition) || std::ranges::count_if(partition.replicas, can_lead) < 2) {
+    return kNoNode;
+  }
+  const auto silent = std::ranges::find_if(partition.replicas, [&](NodeId replica) {
+    return can_lead(replica) && reports.Find(image, id, partition, replica) == nullptr;
+  });
+  return silent == partition.replicas.end() ? kNoNode : *silent;
+}
+
 absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool unclean, const LogReports& reports,
                       Draft& draft) {
   const MetadataImage& image = draft.image();
@@ -54,6 +70,14 @@ absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool 
   };
   auto record = BuildPartitionChange(id, current, target, can_lead, RulesOf(draft, id.topic));
   if (record.has_value() && record->leader.has_value()) {
+    if (const NodeId silent =
+            record->lossy_leader_epoch.has_value() ? FindSilentRival(id, current, reports, image, can_lead) : kNoNode;
+        silent != kNoNode) {
+      return MakeKafkaError(wire::kEligibleLeadersNotAvailable,
+                            absl::StrCat("Broker ", silent.value(),
+                                         " has yet to report its log, which may be the best. "
+                                         "Repeat the election in a few seconds. If this lasts, stop that broker."));
+    }
     draft.Add(*std::move(record));
     return absl::OkStatus();
   }

@@ -474,6 +474,21 @@ TEST_CASE("an unclean election takes the best log that was reported") {
   CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
 }
 
+TEST_CASE("an operator's unclean election waits for the reports of all running replicas") {
+  ProofCluster c("1");
+  c.Stop({3, 2, 1});
+  c.Restart(2, false);
+  c.Restart(3, true);
+  c.Report(2, {});
+  ElectLeadersRequest request;
+  request.unclean = true;
+  const auto elect = [&] { return c.Take(c.controller().ElectLeaders(request, c.ctx()))->partitions.at(0).status; };
+  CHECK(absl::StrContains(elect().message(), "Broker 3 has yet to report"));
+  c.Report(3, {0, 20, 20});
+  CHECK(elect().ok());
+  CHECK(c.At(c.id).leader == NodeId(3));
+}
+
 TEST_CASE("a replica in a failed directory loses leadership and ISR membership, and can't win an unclean election") {
   ProofCluster c("2");
   const ReportLogsRequest offline{NodeId(1), c.Beat(1).epoch, {{c.id, c.At(c.id).leader_epoch, {}, true}}};
