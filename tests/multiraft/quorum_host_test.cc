@@ -454,7 +454,7 @@ TEST_CASE("A generation that was too high bars no host for good", "[multiraft][i
   hosts.Start(4);
   REQUIRE(hosts.host(4).CreateGroup(Shard(0), {}, /*generation=*/7).ok());
   REQUIRE(Soon([&] { return hosts.running[4]->Find(Shard(0)) != nullptr; }));
-  REQUIRE(hosts.running[4]->Delete(Shard(0)).ok());
+  REQUIRE(hosts.running[4]->Delete(Shard(0), 7).ok());
   REQUIRE(hosts.host(4).CreateGroup(Shard(0), {}).ok());
   hosts.Move(0, NodeId(1), NodeId(4));
   CHECK(Soon([&] { return hosts.Has(4, 0, "a"); }));

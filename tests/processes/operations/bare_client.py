@@ -87,8 +87,8 @@ class BareClient:
         self.send(3, 1, array([text(topic)]))
         return bytes(2) + text(topic) in self.receive()
 
-    def produce(self, topic: str, producer: int = -1) -> int:
-        return self.error(0, 3, produce_request(topic, producer), -22)
+    def produce(self, topic: str, producer: int = -1, ahead_s: int = 0) -> int:
+        return self.error(0, 3, produce_request(topic, producer, ahead_s=ahead_s), -22)
 
     def commit(self, group: str, topic: str, partition: int = 0, metadata: str = "") -> int:
         offsets = array([text(topic) + array([struct.pack(">iq", partition, 0) + text(metadata)])])

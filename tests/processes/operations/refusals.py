@@ -439,12 +439,13 @@ def wrong_clock(nodes: Single) -> None:
     switch = nodes.folder / "ahead"
     nodes.wrapper = a_day_ahead(nodes, switch)
     client = nodes.restart({"log.retention.check.interval.ms": 500, "producer.id.expiration.ms": 600_000})
-    nodes.tool("topics", "--create", "--topic", "brief", "--partitions", 1, "--config", "retention.ms=600000")
+    nodes.tool("topics", "--create", "--topic", "brief", "--partitions", 1, "--config", "retention.ms=1")
     nodes.wrapper = a_day_ahead(nodes, nodes.folder)
     nodes.add_broker(4)
     nodes.await_problem("clock_wrong", "s behind", "Synchronize")
     nodes.await_problem("clock_wrong", "s ahead", "Synchronize")
-    require(client.produce("mail", 7) == client.produce("brief") == 0, "a slow clock refuses records")
+    # Only the clock's correction lets this record expire within the test.
+    require(client.produce("mail", 7) == client.produce("brief", ahead_s=1800) == 0, "a slow clock refuses records")
     switch.touch()
     nodes.await_health()
     wait_until("a day has passed", lambda: "brief:0:1" in nodes.tool("get-offsets", "--topic", "brief", "--time", -2))
