@@ -16,6 +16,12 @@ constexpr absl::string_view kKindsWithoutNames[] = {
     "listens_elsewhere",     "no_brokers",    "no_quorum",       "node_login_failed",    "not_serving",
     "recovery_unconfirmed",  "two_voters",    "voter_lost"};
 
+// It has none of the original's text, and fails the same probes.
+HealthProblem StandInFor(const HealthProblem& hidden) {
+  return {hidden.kind, absl::StrCat(hidden.kind, ", whose details User:ANONYMOUS may not see"),
+          "Run quorate health with a login, or read the node's log", hidden.severity, hidden.blocks};
+}
+
 security::Access AnonymousAccess(const security::Authorizer* authorizer, const std::string& address) {
   CallContext reader;
   reader.client_address = address;
@@ -44,8 +50,7 @@ std::vector<HealthProblem> Audience::Shown(std::vector<HealthProblem> problems) 
         sees_topics && (problem.kind != "transaction_open" ||
                         access_.AllowsOnAll(AclOperation::kDescribe, AclResourceType::kTransactionalId));
     if (sees_all || std::ranges::count(kKindsWithoutNames, absl::string_view(problem.kind)) > 0) continue;
-    problem.message = absl::StrCat(problem.kind, ", whose details User:ANONYMOUS may not see");
-    problem.remedy = "Run quorate health with a login, or read the node's log";
+    problem = StandInFor(problem);
   }
   return problems;
 }
