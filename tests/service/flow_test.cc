@@ -179,7 +179,7 @@ TEST_CASE("F-X05: garbage ends its own stream, and no other") {
   const int leader = cluster.Leader();
   const auto client = cluster.Client(ProposalMode::kStream, {cluster.endpoint(leader)});
   REQUIRE(ProposeAndWait(*client, "x").ok());
-  for (const std::string& garbage : {std::string("\x20\x01"), std::string(1000, '\xff'), std::string("\x0a\xff\x01")}) {
+  for (const std::string& garbage : {std::string("\x28\x01"), std::string(1000, '\xff'), std::string("\x0a\xff\x01")}) {
     RawStream stream(cluster.endpoint(leader), over_tcp);
     stream.Write(garbage);
     const absl::Status end = stream.End();

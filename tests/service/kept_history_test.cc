@@ -24,7 +24,7 @@ using matchers::Contains;
 constexpr absl::Duration kHistoryPatience = absl::Seconds(60);
 constexpr absl::Duration kManyAttempts = absl::Seconds(2);
 
-struct RecordCount final : StateMachine {
+struct WriteTally final : StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     count += static_cast<int>(records.size());
     return absl::OkStatus();
@@ -68,7 +68,7 @@ struct OneAddress {
 
   const testing::TempDir root;
   const Endpoint address{"", "127.0.0.1", static_cast<uint16_t>(testing::FreePorts(1).front())};
-  RecordCount tally;
+  WriteTally tally;
   std::unique_ptr<QuorumMember> member;
   std::unique_ptr<ProposalClient> client;
 };

@@ -162,7 +162,9 @@ TEST_CASE("An in-process consumer shares a group with librdkafka, whichever of t
     for (const TopicPartition& partition : ours->Assignment()) CHECK_FALSE(theirs.Poll().contains(partition.partition));
     write_to_all("shared" + round);
     REQUIRE(RepeatUntil([&] { return poll() == 2 && values.count("shared" + round) == 2; }));
-    // librdkafka takes over at the offsets that the in-process consumer committed when it left.
+    // librdkafka takes over at the offsets that the in-process consumer committed when it left. Those cover only what
+    // it got before its last Poll.
+    poll();
     ours.reset();
     write_to_all("alone" + round);
     REQUIRE(theirs.Receives("alone" + round, 4));
