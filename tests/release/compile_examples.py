@@ -3,6 +3,7 @@
     compile_examples.py COMPILER [FLAG...]
 """
 
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,12 @@ ROOT = Path(__file__).resolve().parents[2]
 def releases() -> list[list[str]]:
     lines = Path(__file__).with_name("releases.txt").read_text().splitlines()
     return [line.split() for line in lines if not line.startswith("#")]
+
+
+def generate_headers(folder: Path) -> None:
+    plugin = f"--plugin=protoc-gen-grpc={shutil.which('grpc_cpp_plugin')}"
+    for schema in folder.rglob("*.proto"):
+        subprocess.run(["protoc", "--cpp_out=.", "--grpc_out=.", plugin, schema.name], cwd=schema.parent, check=True)
 
 
 def main() -> None:
@@ -31,10 +38,11 @@ def main() -> None:
                 print(f"skipped: the examples of {release}, because this checkout lacks commit {commit}")
                 continue
             subprocess.run(["tar", "-x", "-C", temporary], input=archive.stdout, check=True)
+            generate_headers(Path(temporary, release))
             adapters = f"-I{temporary}/{release}/examples/custom_adapters"  # embedded_kafka uses them too
             for source in sorted(Path(temporary, release).rglob("*.cc")):
                 text = "".join(file.read_text() for file in [source, *sorted(source.parent.glob("*.h"))])
-                if text in seen or '#include "quorate/' not in text:
+                if source.name.endswith(".pb.cc") or text in seen or '#include "quorate/' not in text:
                     continue
                 seen.add(text)
                 if subprocess.call([*command, adapters, "-fsyntax-only", "-include", common, source]) != 0:
