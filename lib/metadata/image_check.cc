@@ -8,6 +8,7 @@
 #include "metadata/digest.h"
 #include "metadata/image_state.h"
 #include "metadata/log_doubt.h"
+#include "metadata/min_isr.h"
 #include "quorate/status.h"
 
 namespace quorate::metadata {
@@ -52,9 +53,13 @@ absl::Status CheckPartition(const MetadataImage& image, const PartitionId& id, c
     return active(broker) && !MustReportLog(image, image.KindOf(id.topic), p, broker);
   };
   const std::string where = absl::StrCat("partition ", Show(id), " (", Show(p), ")");
+  // The last member of the ISR may have records with acks=1 that the eligible replicas lack.
+  const bool awaits_last = p.leader == kNoNode && p.isr.size() == 1 && !active(p.isr.front()) &&
+                           image.KindOf(id.topic) == TopicKind::kRecords &&
+                           MinIsrSettingOf(image, id.topic) == kUnsetMinIsr;
   for (NodeId member : p.elr) {
     if (p.InIsr(member)) return Broken(absl::StrCat(where, " has a replica in both its ISR and its ELR"));
-    if (moment == CheckMoment::kAfterBatch && p.leader == kNoNode && may_lead(member)) {
+    if (moment == CheckMoment::kAfterBatch && p.leader == kNoNode && !awaits_last && may_lead(member)) {
       return Broken(absl::StrCat(where, " has no leader although an eligible replica is active"));
     }
   }
@@ -96,7 +101,8 @@ absl::Status CheckTopics(const MetadataImage& image, CheckMoment moment, Derived
       AddTo(derived.digest, HashPartition(id, p));
       return status.ok();
     });
-    if (next != topic.partition_count) status = Broken(absl::StrCat("the partition count of ", topic.name));
+    if (status.ok() && next != topic.partition_count)
+      status = Broken(absl::StrCat("the partition count of ", topic.name));
     return status.ok();
   });
   return status;
