@@ -40,11 +40,12 @@ absl::Status NotNeeded() {
 }
 
 // A new controller has no reports at first, and would elect an empty replica as readily as the one with the records.
-// Returns a candidate that hasn't reported, or kNoNode if there is none, or nothing to choose.
-NodeId FindSilentRival(const PartitionId& id, const PartitionInfo& partition, const LogReports& reports,
-                       const MetadataImage& image, Acceptable can_lead) {
+// Without its winner's report, groups would also return to offset 0. Returns a candidate that hasn't reported, or
+// kNoNode. A sole replica whose directory is gone never reports.
+NodeId FindUnreported(const PartitionId& id, const PartitionInfo& partition, const LogReports& reports,
+                      const MetadataImage& image, Acceptable can_lead) {
   if (image.quorate_version() < kQuorateVersionSafeDefaults || image.KindOf(id.topic) != TopicKind::kRecords ||
-      AwaitsImport(partition) || std::ranges::count_if(partition.replicas, can_lead) < 2) {
+      AwaitsImport(partition) || partition.replicas.size() == 1) {
     return kNoNode;
   }
   const auto silent = std::ranges::find_if(partition.replicas, [&](NodeId replica) {
@@ -71,7 +72,7 @@ absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool 
   auto record = BuildPartitionChange(id, current, target, can_lead, RulesOf(draft, id.topic));
   if (record.has_value() && record->leader.has_value()) {
     if (const NodeId silent =
-            record->lossy_leader_epoch.has_value() ? FindSilentRival(id, current, reports, image, can_lead) : kNoNode;
+            record->lossy_leader_epoch.has_value() ? FindUnreported(id, current, reports, image, can_lead) : kNoNode;
         silent != kNoNode) {
       return MakeKafkaError(wire::kEligibleLeadersNotAvailable,
                             absl::StrCat("Broker ", silent.value(),
