@@ -24,8 +24,13 @@ bool EmptyPartitions::AwaitsOperator(const PartitionId& id, const PartitionInfo&
   }
   return std::ranges::any_of(ledger_->LivePartitions(), [&](const PartitionHistory* partition) {
     const auto is_damaged = [&](NodeId replica) { return cluster_->At(replica.value()).IsDamaged(partition->name); };
-    return partition->id == id && !partition->impaired.empty() && ledger_->RequiredEnd(*partition) == 0 &&
-           std::ranges::none_of(info.replicas, is_damaged);
+    if (partition->id != id || std::ranges::any_of(info.replicas, is_damaged)) return false;
+    // The second loss can leave only the first one's unfinished copy.
+    if (partition->impaired.size() > 1) return true;
+    // A broker that starts empty can't tell that the topic is younger than its loss.
+    const auto has_lost = [&](NodeId replica) { return ledger_->HasLostData(replica); };
+    return (!partition->impaired.empty() || std::ranges::any_of(info.replicas, has_lost)) &&
+           ledger_->RequiredEnd(*partition) == 0;
   });
 }
 

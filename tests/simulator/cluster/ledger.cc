@@ -283,6 +283,7 @@ void Ledger::Excuse(RecordId id) {
 
 void Ledger::OnDataDestroyed(const Machine& machine, const std::string& only_partition) {
   ++data_losses_;
+  ever_impaired_.insert(machine.id());
   for (PartitionHistory* partition : LivePartitions()) {
     if (!only_partition.empty() && partition->name != only_partition) continue;
     if (std::ranges::count(partition->brokers, NodeId(machine.id())) == 0) continue;

@@ -127,6 +127,7 @@ class Ledger {
   // Whether the record is committed, and `broker` has a replica of its partition.
   [[nodiscard]] bool IsCommittedOn(RecordId id, int broker) const;
   [[nodiscard]] int data_losses() const { return data_losses_; }
+  [[nodiscard]] bool HasLostData(NodeId broker) const { return ever_impaired_.contains(broker.value()); }
 
   // Returns the lowest acceptable log end offset. That is the offset after the last record that must still exist.
   [[nodiscard]] int64_t RequiredEnd(const PartitionHistory& partition) const;
@@ -165,6 +166,7 @@ class Ledger {
   // delayed request may reach a new topic of the same name.
   std::map<std::string, int64_t> deletable_below_;
   int data_losses_ = 0;
+  std::set<int> ever_impaired_;
   std::function<void(RecordId)> on_excuse_;
   absl::Duration clock_lead_;
   std::set<int64_t> producer_ids_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/batches/batch_builder.h"
 #include "simulator/cluster/admin.h"
@@ -32,10 +33,15 @@ wire::OffsetFetchRequest StableOffsetRequest(const std::string& group) {
   return request;
 }
 
-std::optional<int64_t> StableOffsetIn(const wire::OffsetFetchResponse& response) {
+// The inputs are counted, and aren't records of the partition. A lossy election there takes the offset back to its
+// winner's end, but the commit's metadata still has the count.
+std::optional<int64_t> StableOffsetIn(const wire::OffsetFetchResponse& response, const MetadataImage& image) {
   if (response.error_code != wire::kNone) return std::nullopt;
   const wire::OffsetFetchResponse::Partition& found = response.topics.at(0).partitions.at(0);
   if (found.error_code != wire::kNone) return std::nullopt;
+  const std::optional<TopicInfo> topic = image.FindTopic(kPermanentTopic);
+  const bool was_cut = topic.has_value() && image.LastLossyEpoch({topic->id, 0}) >= 0;
+  if (int64_t count = 0; was_cut && absl::SimpleAtoi(found.metadata.value_or(""), &count)) return count;
   return std::max<int64_t>(found.committed_offset, 0);
 }
 
@@ -146,13 +152,13 @@ class TransactionLoops::Process {
   }
 
   void Consume() {
-    Send<wire::OffsetFetchResponse>(kGroupLog, StableOffsetRequest(loop_.name), 7,
-                                    [this](const wire::OffsetFetchResponse& response) {
-                                      const std::optional<int64_t> offset = StableOffsetIn(response);
-                                      if (!offset.has_value()) return;
-                                      input_ = *offset;
-                                      GoTo(Step::kBegin);
-                                    });
+    Send<wire::OffsetFetchResponse>(
+        kGroupLog, StableOffsetRequest(loop_.name), 7, [this](const wire::OffsetFetchResponse& response) {
+          const std::optional<int64_t> offset = StableOffsetIn(response, loops_.cluster_->image());
+          if (!offset.has_value()) return;
+          input_ = *offset;
+          GoTo(Step::kBegin);
+        });
   }
 
   void Begin() {
@@ -229,7 +235,7 @@ class TransactionLoops::Process {
     request.transactional_id = request.group_id = loop_.name;
     request.producer_id = producer_id_;
     request.producer_epoch = epoch_;
-    request.topics = {{kPermanentTopic, Uuid(), {{0, input_ + 1, -1, ""}}}};
+    request.topics = {{kPermanentTopic, Uuid(), {{0, input_ + 1, -1, absl::StrCat(input_ + 1)}}}};
     const int16_t version = loop_.bumps_epochs ? 5 : 4;
     if (loop_.bumps_epochs && OneIn(8)) SendLate<wire::TxnOffsetCommitResponse>(kGroupLog, request, version);
     Send<wire::TxnOffsetCommitResponse>(
@@ -401,10 +407,11 @@ std::string TransactionLoops::UnstableOffset() {
     if (loop.committed_offset.has_value()) continue;
     if (coordinator != 0 && !std::exchange(loop.in_flight, true)) {
       cluster_->Send<wire::OffsetFetchResponse>(coordinator, StableOffsetRequest(loop.name), 7, kStepTimeout,
-                                                [&loop](const wire::OffsetFetchResponse* response) {
+                                                [this, &loop](const wire::OffsetFetchResponse* response) {
                                                   loop.in_flight = false;
                                                   if (response != nullptr)
-                                                    loop.committed_offset = StableOffsetIn(*response);
+                                                    loop.committed_offset =
+                                                        StableOffsetIn(*response, cluster_->image());
                                                 });
     }
     return absl::StrCat("group ", loop.name, " still has no stable committed offset");
