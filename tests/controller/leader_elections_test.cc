@@ -66,6 +66,8 @@ TEST_CASE("an unclean election picks any live replica, and only for a partition 
   CHECK(ElectionErrors(cluster, false, Asked{{"t", 0}}) == std::vector<int16_t>{wire::kPreferredLeaderNotAvailable});
   REQUIRE_FALSE(cluster.Send(cluster.Beat(2)).is_fenced);
   CHECK(cluster.At(id).leader == kNoNode);
+  const ReportLogsRequest report{NodeId(2), cluster.Beat(2).epoch, {{id, cluster.At(id).leader_epoch, {0, 5, 5}}}};
+  REQUIRE(cluster.Take(cluster.controller().ReportLogs(report, cluster.ctx())).ok());
   CHECK(ElectionErrors(cluster, true, std::nullopt) == std::vector<int16_t>{0});  // nullopt: all leaderless partitions
   CHECK(cluster.At(id).leader == NodeId(2));
   CHECK(cluster.At(id).recovery == LeaderRecoveryState::kRecovering);
