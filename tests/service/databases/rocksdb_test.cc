@@ -33,8 +33,10 @@ TEST_CASE("RocksDB offers its digest for routine comparisons, from a view", "[ro
   DeferredAnswer routine = marks.CaptureDatabaseDigest().value();
   DeferredAnswer requested = marks.CaptureDigestForComparison().value();
   REQUIRE((marks.Apply({RecordOf("a")}).ok() && marks.Commit("note").ok()));
-  CHECK(std::move(routine)().value() == digest);
-  CHECK(std::move(requested)().value() == digest);
+  const std::string routine_digest = std::move(routine)().value();
+  const std::string requested_digest = std::move(requested)().value();
+  CHECK(routine_digest == digest);
+  CHECK(requested_digest == digest);
 }
 
 // Also keeps each key's last time in the family "times", and refuses the key "h" after it has written both.

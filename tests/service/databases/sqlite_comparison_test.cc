@@ -69,7 +69,8 @@ TEST_CASE("SQLite compares from a view, unless the application has a digest of i
   const std::string digest = plain.Digest();
   DeferredAnswer viewed = plain.CaptureDigestForComparison().value();
   REQUIRE(plain.Write("INSERT INTO accounts VALUES ('DE-1111')") == "");
-  CHECK(std::move(viewed)().value() == digest);
+  const std::string viewed_digest = std::move(viewed)().value();
+  CHECK(viewed_digest == digest);
 
   Digested own(root / "own", kAccountsTable);
   CHECK(own.CaptureDigestForComparison().value()().value() == "own");
