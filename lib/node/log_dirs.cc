@@ -356,8 +356,8 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   }
   records.is_blank = dirs->unavailable.empty() && std::ranges::all_of(journals, &journal::JournalOptions::create);
   // The metadata directory may lie in memory, and `is_blank` then serves for this start.
-  if (records.is_blank && environment.guards_former_directories)
-    SuspectAllReplicas(environment.files, home.path).IgnoreError();
+  if (environment.guards_former_directories && std::ranges::any_of(journals, &journal::JournalOptions::create))
+    (records.is_blank ? SuspectAllReplicas : NoteBlankDirectory)(environment.files, home.path).IgnoreError();
   journal::RoutingOptions routing{.placement_path = options.metadata_dir()};
   if (environment.allows_offline) routing.required = metadata_directory;
   for (const LogDirs::Unavailable& directory : dirs->unavailable) {

@@ -36,6 +36,7 @@ std::string ReadLostReplicas(FileSystem* files, const std::string& metadata_path
 // Release 0.5 drops the lines that begin with a question mark.
 constexpr absl::string_view kAllSuspectLine = "? *";
 constexpr absl::string_view kAllHeldLine = "?held *";
+constexpr absl::string_view kBlankLine = "?blank";
 
 std::string SuspectLine(const journal::PartitionKey& key) {
   return absl::StrCat("? ", key.topic.ToString(), " ", key.partition);
@@ -83,6 +84,10 @@ absl::Status SuspectAllReplicas(FileSystem* files, const std::string& metadata_p
   return AddLines(files, metadata_path, absl::StrCat(kAllSuspectLine, "\n"));
 }
 
+absl::Status NoteBlankDirectory(FileSystem* files, const std::string& metadata_path) {
+  return AddLines(files, metadata_path, absl::StrCat(kBlankLine, "\n"));
+}
+
 absl::Status SuspectReplicasOfUnnamed(const journal::Journal& journal, size_t emptied, FileSystem* files,
                                       const std::string& metadata_path) {
   const std::vector<journal::DirectoryState> directories = journal.Directories();
@@ -94,7 +99,10 @@ absl::Status SuspectReplicasOfUnnamed(const journal::Journal& journal, size_t em
   }
   const bool is_replaced =
       blank > 0 && newest.broker_epoch >= 0 && directories.size() - blank + emptied < newest.directories;
-  if (!is_replaced || absl::StrContains(ReadLostReplicas(files, metadata_path), "?gone ")) return absl::OkStatus();
+  if (!is_replaced) return absl::OkStatus();
+  // An unused directory whose recovery has revoked its proof looks blank too, but has no former one to wait for.
+  const std::string listed = ReadLostReplicas(files, metadata_path);
+  if (!absl::StrContains(listed, kBlankLine) || absl::StrContains(listed, "?gone ")) return absl::OkStatus();
   return SuspectAllReplicas(files, metadata_path);
 }
 

@@ -42,8 +42,10 @@ struct GivenUpDirectory {
 absl::Status SuspectReplicasOf(const GivenUpDirectory& directory, FileSystem* files, const std::string& metadata_path);
 // Call it before blank data directories get their journals, after which the next start couldn't tell.
 absl::Status SuspectAllReplicas(FileSystem* files, const std::string& metadata_path);
-// Does the same if the other directories' proofs show that a blank one has replaced a directory that nobody has named:
-// it had the metadata, or the blank one has its id. `emptied` directories have left log.dirs without records.
+// Call it instead if only some directories are blank.
+absl::Status NoteBlankDirectory(FileSystem* files, const std::string& metadata_path);
+// Suspects all replicas if the other directories' proofs show that a blank one has replaced a directory that nobody has
+// named: it had the metadata, or the blank one has its id. `emptied` directories have left log.dirs without records.
 absl::Status SuspectReplicasOfUnnamed(const journal::Journal& journal, size_t emptied, FileSystem* files,
                                       const std::string& metadata_path);
 
