@@ -128,6 +128,9 @@ class ReleaseEntry final : public EntryPoint {
          .state_machines =
              [settings](const ReplicaInfo& replica) { return std::make_unique<Orders>(replica.directory, settings); },
          .configure_group = [settings](QuorumOptions& group) { Configure(settings, &group); }}};
+    options.configure = [settings](NodeOptions& node) {
+      if (settings.Has("version")) node.quorate_version_max = static_cast<int16_t>(settings.Number("version"));
+    };
     auto cluster = ClusterMember::Open(std::move(options));
     if (!cluster.ok()) return cluster.status();
     cluster_ = *std::move(cluster);
