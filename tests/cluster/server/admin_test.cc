@@ -64,6 +64,10 @@ TEST_CASE("ElectLeaders returns a result for each partition", "[kafka]") {
   cluster.cluster.Send(cluster.cluster.Beat(2));
   request.topic_partitions.reset();
   request.election_type = 1;
+  const auto early = cluster.Ask<ElectLeadersResponse>(request, 1);
+  REQUIRE(early.replica_election_results.size() == 1);
+  CHECK(early.replica_election_results[0].partition_result.at(0).error_code == wire::kEligibleLeadersNotAvailable);
+  cluster.cluster.ReportLogs(2);
   const auto all = cluster.Ask<ElectLeadersResponse>(request, 1);
   REQUIRE(all.replica_election_results.size() == 1);
   CHECK(all.replica_election_results[0].partition_result.at(0).error_code == wire::kNone);
