@@ -273,6 +273,8 @@ class MetadataImage {
 
   // The leader epoch that began with the partition's last lossy election, or -1. Needs quorate.version 13.
   [[nodiscard]] int32_t LastLossyEpoch(const PartitionId& id) const;
+  // The offset of that election in the metadata log, or kNoOffset. An image knows it if its provenance ends later.
+  [[nodiscard]] Offset LastLossyElectionAt(const PartitionId& id) const;
   // Where a reader goes on that had reached `offset` in `leader_epoch`. Later lossy elections may have cut the log.
   [[nodiscard]] int64_t OffsetAfterLosses(const PartitionId& id, int32_t leader_epoch, int64_t offset) const;
 

@@ -56,7 +56,10 @@ void RecordLossyElections(const MetadataImage& before, const LogReports& reports
   for (size_t i = 0; i < decided; ++i) {
     const auto* const change = std::get_if<metadata::PartitionChangeRecord>(&draft.records()[i]);
     if (change == nullptr || !change->lossy_leader_epoch.has_value()) continue;
-    if (auto loss = LossOfElection(before, reports, *change)) draft.Add(*std::move(loss));
+    std::optional<metadata::LossRecord> loss = LossOfElection(before, reports, *change);
+    if (!loss.has_value()) continue;
+    loss->elected_at = draft.next_offset();
+    draft.Add(*std::move(loss));
   }
 }
 
@@ -84,7 +87,9 @@ absl::StatusOr<wire::ConfirmElectionsResponse> ConfirmElections(const wire::Conf
     });
   }
   for (const PartitionId& id : chosen) {
-    draft.Add(metadata::LossRecord{id, losses.Find(id)->cuts, /*is_confirmed=*/true});
+    metadata::LossRecord loss = *losses.Find(id);
+    loss.is_confirmed = true;
+    draft.Add(std::move(loss));
     response.confirmed.push_back({std::string(image.FindTopic(id.topic)->name), id.partition});
   }
   return response;

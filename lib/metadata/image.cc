@@ -145,6 +145,11 @@ int32_t MetadataImage::LastLossyEpoch(const PartitionId& id) const {
   return loss == nullptr || loss->cuts.empty() ? -1 : loss->cuts.back().leader_epoch;
 }
 
+Offset MetadataImage::LastLossyElectionAt(const PartitionId& id) const {
+  const metadata::LossRecord* const loss = metadata::LossesOf(*this).Find(id);
+  return loss == nullptr ? kNoOffset : loss->elected_at;
+}
+
 int64_t MetadataImage::OffsetAfterLosses(const PartitionId& id, int32_t leader_epoch, int64_t offset) const {
   const metadata::LossRecord* const loss = metadata::LossesOf(*this).Find(id);
   if (loss == nullptr) return offset;

@@ -528,11 +528,14 @@ void ToProto(const LossRecord& record, v1::Record* out) {
     to->add_ends(cut.end);
   }
   to->set_is_confirmed(record.is_confirmed);
+  to->set_elected_at(record.elected_at.value());
 }
 
 absl::StatusOr<Record> FromProto(const v1::LossRecord& from) {
-  if (from.leader_epochs_size() != from.ends_size()) return Malformed("impossible lossy elections");
-  LossRecord record{{TopicId(Take(from.topic_id())), from.partition()}, {}, from.is_confirmed()};
+  if (from.leader_epochs_size() != from.ends_size() || from.elected_at() < 0)
+    return Malformed("impossible lossy elections");
+  LossRecord record{
+      {TopicId(Take(from.topic_id())), from.partition()}, {}, from.is_confirmed(), Offset(from.elected_at())};
   for (int i = 0; i < from.ends_size(); ++i) record.cuts.push_back({from.leader_epochs(i), from.ends(i)});
   return record;
 }

@@ -317,6 +317,7 @@ struct LossRecord {
   PartitionId id;
   std::vector<LogCut> cuts = {};  // epochs and ends both rise
   bool is_confirmed = false;
+  Offset elected_at = {};  // of the last election's record in the metadata log
   friend bool operator==(const LossRecord&, const LossRecord&) = default;
 };
 

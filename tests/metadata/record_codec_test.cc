@@ -55,7 +55,7 @@ std::vector<Record> OneOfEach() {
       RaftGroupRecord{{topic, 1}, {{NodeId(2), DirectoryId(Uuid(5, 6))}}, Epoch(3), Nodes({0, 2}), 7},
       FactorRecord{topic, FactorChoice::kCluster},
       DeletedTopicRecord{"carts", topic, Offset(7), Nodes({0, 2}), true},
-      LossRecord{{topic, 1}, {{3, 0}, {7, int64_t{1} << 40}}, true},
+      LossRecord{{topic, 1}, {{3, 0}, {7, int64_t{1} << 40}}, true, Offset(12)},
       PartitionRecord{{topic, 99999}, leaderless},
       PartitionChangeRecord{{topic, 1}, Nodes({2}), kNoNode, std::nullopt, std::nullopt},
       PartitionChangeRecord{

@@ -170,13 +170,42 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
   return response;
 }
 
-wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, const Group& group,
-                                                   const wire::OffsetCommitRequest& request, bool by_id,
-                                                   wire::ErrorCode refused, int64_t producer_id, OffsetRoom room) {
+int32_t CommittedOffsets::StoredLossyEpoch(absl::string_view topic, int32_t partition) const {
+  const auto offsets = topics_.find(topic);
+  if (offsets == topics_.end()) return -1;
+  const auto found = offsets->second.find(partition);
+  return found == offsets->second.end() ? -1 : found->second.lossy_epoch;
+}
+
+Offset CommittedOffsets::UnnoticedElection(const MetadataImage& image, const wire::OffsetCommitRequest& request,
+                                           bool by_id) const {
+  Offset last = kNoOffset;
+  for (const auto& topic : request.topics) {
+    const std::optional<TopicInfo> known =
+        by_id ? image.FindTopic(TopicId(topic.topic_id)) : image.FindTopic(topic.name);
+    if (!known.has_value()) continue;
+    for (const auto& partition : topic.partitions) {
+      const PartitionId id{known->id, partition.partition_index};
+      const int32_t lossy_epoch = partition.committed_leader_epoch < 0 ? image.LastLossyEpoch(id) : -1;
+      if (lossy_epoch >= 0 && lossy_epoch > StoredLossyEpoch(known->name, id.partition))
+        last = std::max(last, image.LastLossyElectionAt(id));
+    }
+  }
+  return last;
+}
+
+wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, Group& group, const wire::OffsetCommitRequest& request,
+                                                   bool by_id, wire::ErrorCode refused, int64_t producer_id,
+                                                   OffsetRoom room) {
   struct Change {
     OffsetKey key;
     OffsetValue value;
   };
+  if (refused == wire::kNone) {
+    const Offset election = UnnoticedElection(*event->image, request, by_id);
+    if (election != kNoOffset && group.FenceIfOlderThan(request.member_id, election))
+      refused = wire::kIllegalGeneration;
+  }
   const int64_t expires = ExpiresAt(event->now.wall_ms, request.retention_time_ms);
   std::vector<Change> changes;
   size_t bytes = 0;

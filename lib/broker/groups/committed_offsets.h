@@ -7,7 +7,8 @@
 // at once, and deleted soon after (DropUnused).
 //
 // After a lossy election, new records reuse the offsets of the lost ones. So an offset that was committed before it is
-// returned as at most the winner's log end, and the group skips none of them.
+// returned as at most the winner's log end, and the group skips none of them. A running member that commits without
+// leader epochs may not have noticed the election, and must rejoin before its next commit.
 //
 // An offset that is committed in a transaction stays pending until the transaction ends. If two commits are for the
 // same partition, the commit that comes later in the log wins. The order in which their transactions end doesn't
@@ -78,8 +79,14 @@ class CommittedOffsets {
 
   // Stores the request's offsets, and appends their records. `refused` is the error from Group::CheckCommit, or kNone.
   // `producer_id` is -1 outside of a transaction.
-  wire::OffsetCommitResponse Write(Event* event, const Group& group, const wire::OffsetCommitRequest& request,
-                                   bool by_id, wire::ErrorCode refused, int64_t producer_id, OffsetRoom room);
+  wire::OffsetCommitResponse Write(Event* event, Group& group, const wire::OffsetCommitRequest& request, bool by_id,
+                                   wire::ErrorCode refused, int64_t producer_id, OffsetRoom room);
+  // The last lossy election among the partitions that the request commits without a leader epoch, as an offset of the
+  // metadata log. kNoOffset if each has had a commit since its own.
+  [[nodiscard]] Offset UnnoticedElection(const MetadataImage& image, const wire::OffsetCommitRequest& request,
+                                         bool by_id) const;
+  // OffsetValue::lossy_epoch of the committed offset, or -1.
+  [[nodiscard]] int32_t StoredLossyEpoch(absl::string_view topic, int32_t partition) const;
   void PutCommitted(const std::string& topic, int32_t partition, OffsetValue value);
   // Whether the partition has a committed or pending offset.
   [[nodiscard]] bool Has(absl::string_view topic, int32_t partition) const;

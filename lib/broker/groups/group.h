@@ -123,6 +123,10 @@ class Group {
                                                 const PartitionId& /*id*/) const {
     return false;
   }
+  // Called for a commit that may name a position from before the lossy election at this offset of the metadata log.
+  // A member that has read the committed offsets earlier is fenced until it rejoins, and the result is true. Members of
+  // the newer protocol check leader epochs themselves.
+  virtual bool FenceIfOlderThan(const std::string& /*member_id*/, Offset /*election*/) { return false; }
   [[nodiscard]] virtual wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& request) const = 0;
   // Returns NONE if an offset of `topic` may be deleted. Returns GROUP_SUBSCRIBED_TO_TOPIC if a member may be reading
   // the topic. Returns NON_EMPTY_GROUP if the group has members that aren't consumers.

@@ -29,6 +29,12 @@ class Topics {
     Replay(records);
   }
   void Delete(const std::string& name) { Replay({metadata::RemoveTopicRecord{image_->FindTopic(name)->id}}); }
+  // The winner's log of partition 0 ends at `end`.
+  void ElectLossily(const std::string& name, int64_t end) {
+    const PartitionId id{image_->FindTopic(name)->id, 0};
+    const metadata::LogCut cut{.leader_epoch = image_->LastLossyEpoch(id) + 2, .end = end};
+    Replay({metadata::LossRecord{.id = id, .cuts = {cut}, .elected_at = Offset(offset_)}});
+  }
 
   // The broker is fenced at first.
   BrokerEpoch Register(int32_t id) {

@@ -148,14 +148,22 @@ void ClassicJoin::GiveId(Event* event, const Joining& joining) {
   event->Respond(joining.token, RefuseJoin(wire::kMemberIdRequired, id));
 }
 
+// The member has no positions, and is about to fetch the committed offsets.
+void NoteFreshStart(const Event& event, ClassicMember* member) {
+  member->positions_since = event.image->provenance().end;
+  member->is_fenced = false;
+}
+
 void ClassicJoin::Admit(Event* event, const Joining& joining, const std::string& id) {
   ClassicMember* const member = members_.Add(id, joining.request.group_instance_id);
+  NoteFreshStart(*event, member);
   Update(joining, member);
   members_.WaitForJoin(event, joining.token, member);
   rebalance_.OnNewcomer(event);
 }
 
 void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember* member) {
+  if (member->is_fenced) NoteFreshStart(*event, member);
   const bool same = IsSame(member->protocols, joining.request.protocols);
   // If the leader of a stable group rejoins, it is requesting a rebalance, for example because topics have changed.
   const bool wants_rebalance = rebalance_.state() == ClassicState::kStable && member->id == members_.leader();
@@ -175,6 +183,7 @@ void ClassicJoin::RejoinStatic(Event* event, const Joining& joining, const std::
   const bool led = members_.leader() == old_id;
   ClassicMember* member =
       members_.Rename(event, old_id, MakeMemberId(*joining.request.group_instance_id, &event->random));
+  NoteFreshStart(*event, member);
   const std::vector<std::string> topics = TopicsOf(*member);
   Update(joining, member);
   const bool wants_same = members_.ChooseProtocol() == rebalance_.protocol() && TopicsOf(*member) == topics;
@@ -314,8 +323,9 @@ wire::ErrorCode ClassicGroup::Heartbeat(Event* event, const wire::HeartbeatReque
   if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id);
       error != wire::kNone)
     return error;
-  if (request.generation_id != rebalance_.generation()) return wire::kIllegalGeneration;
-  members_.KeepAlive(event, members_.Find(request.member_id));
+  ClassicMember* const member = members_.Find(request.member_id);
+  if (request.generation_id != rebalance_.generation() || member->is_fenced) return wire::kIllegalGeneration;
+  members_.KeepAlive(event, member);
   return rebalance_.state() == ClassicState::kPreparing ? wire::kRebalanceInProgress : wire::kNone;
 }
 
@@ -350,12 +360,21 @@ wire::ErrorCode ClassicGroup::CheckCommit(Event* event, const Caller& caller,
   if (const wire::ErrorCode error = members_.CheckMember(request.member_id, request.group_instance_id);
       error != wire::kNone)
     return error;
-  if (generation != rebalance_.generation()) return wire::kIllegalGeneration;
+  ClassicMember* const member = members_.Find(request.member_id);
+  if (generation != rebalance_.generation() || member->is_fenced) return wire::kIllegalGeneration;
   // Members may commit in the state PreparingRebalance. In CompletingRebalance they may not, because their partitions
   // may already belong to other members.
   if (rebalance_.state() == ClassicState::kCompleting) return wire::kRebalanceInProgress;
-  members_.KeepAlive(event, members_.Find(request.member_id));
+  members_.KeepAlive(event, member);
   return wire::kNone;
+}
+
+// The member keeps its place. An empty group would take its next commit, without a member id, for a tool's.
+bool ClassicGroup::FenceIfOlderThan(const std::string& member_id, Offset election) {
+  ClassicMember* const member = members_.Find(member_id);
+  if (member == nullptr || member->positions_since > election) return false;
+  member->is_fenced = true;
+  return true;
 }
 
 wire::ErrorCode ClassicGroup::CheckDelete(absl::string_view topic) const {

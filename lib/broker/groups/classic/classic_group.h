@@ -44,6 +44,7 @@ class ClassicGroup final : public Group {
   [[nodiscard]] bool HasOrphans(const MetadataImage& image) const override { return !members_.Orphans(image).empty(); }
 
   wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
+  bool FenceIfOlderThan(const std::string& member_id, Offset election) override;
   [[nodiscard]] wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& /*request*/) const override {
     return wire::kNone;
   }

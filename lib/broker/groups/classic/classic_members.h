@@ -43,6 +43,10 @@ struct ClassicMember {
   bool owes_sync = false;        // the member has joined this generation, but hasn't sent SyncGroup yet
   bool newcomer = true;          // the member hasn't been part of any generation yet
   size_t counted_bytes = 0;      // the member's part of ClassicMembers::bytes()
+
+  // The metadata log's end when the member last had no positions. 0 if it comes from an earlier coordinator.
+  Offset positions_since;
+  bool is_fenced = false;  // its commits and heartbeats fail until it rejoins, so that it drops its positions
 };
 
 // The metadata that a member has sent for one protocol; empty if it doesn't support that protocol.
