@@ -28,8 +28,10 @@ void ForEachSetting(absl::string_view topic_key, const Layers& layers,
   if (const std::string* value = ValueIn(layers.topic, Resource::kTopic, topic_key)) {
     if (visit({topic_key, 1}, *value, Source::kTopic)) return;
   }
-  const std::pair<const Values*, Source> places[] = {
-      {layers.broker, Source::kBroker}, {layers.cluster, Source::kCluster}, {layers.file, Source::kFile}};
+  const std::pair<const Values*, Source> places[] = {{layers.broker, Source::kBroker},
+                                                     {layers.cluster, Source::kCluster},
+                                                     {layers.file, Source::kFile},
+                                                     {layers.peers, Source::kFile}};
   for (const auto& [values, source] : places) {
     for (const BrokerKey& key : BrokerKeysOf(topic_key)) {
       const std::string* value = ValueIn(values, Resource::kBroker, key.name);

@@ -2,7 +2,7 @@
 //
 // A topic's effective configuration, as typed values. Each value comes from the first of these layers that sets it: the
 // topic's own configuration, this broker's dynamic configuration, the dynamic defaults for all brokers, this node's
-// properties file, and the defaults of the fields below.
+// properties file, a longer retention in another broker's file, and the defaults of the fields below.
 //
 //   const config::TopicSettings now = config::Resolve({&topic_values, &broker_values, &cluster_values, &file_values});
 //   if (now.retention_ms >= 0 && age_ms > now.retention_ms) …
@@ -30,6 +30,7 @@ struct Layers {
   const Values* broker = nullptr;   // this broker's dynamic values, under broker keys
   const Values* cluster = nullptr;  // the dynamic defaults for all brokers, under broker keys
   const Values* file = nullptr;     // NodeOptions::properties, under broker keys
+  const Values* peers = nullptr;    // from all brokers' files (cluster/requests/shared_retention.h), under broker keys
 };
 
 enum class CompressionType : int8_t {  // the numbers are the codec ids of Kafka's record batch format

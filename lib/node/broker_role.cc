@@ -1,12 +1,14 @@
 #include "node/broker_role.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/awaited.h"
 #include "cluster/health/monitor/member_parts.h"
 #include "cluster/reports/disk_probe.h"
+#include "cluster/requests/shared_retention.h"
 #include "cluster/sharded_state/plane.h"
 #include "config/option_fields.h"
 #include "config/property_defaults.h"
@@ -75,6 +77,8 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
     broker.features.push_back(metadata::FeatureOfDefault(
         metadata::kDefaultMinIsrFeature, config::BrokerNumber(options_.properties, metadata::kMinIsrKey)));
   }
+  if (records_ != nullptr)
+    std::ranges::move(requests::FeaturesOfRetention(options_.properties), std::back_inserter(broker.features));
   if (const MemberParts* member = dependencies_.member.get(); member != nullptr) {
     broker.features.insert(broker.features.end(), member->features.begin(), member->features.end());
   }

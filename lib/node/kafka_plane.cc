@@ -233,8 +233,7 @@ void KafkaPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   doubts_->OnMetadata(image, delta);
   partial_->OnMetadata(*image, delta);
   replicas_->OnMetadata(image, delta);
-  if (delta.everything || delta.features_changed || !delta.topic_configs.empty() || !delta.broker_configs.empty())
-    replicas_->OnSettingsChanged();
+  if (MayChangeTopicSettings(*image, delta, given_.options->id)) replicas_->OnSettingsChanged();
 }
 
 void KafkaPlane::CheckStoredLogs() {

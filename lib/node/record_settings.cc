@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "broker/replicas/producer_budget.h"
 #include "cluster/partition/producers.h"
+#include "cluster/requests/shared_retention.h"
 #include "config/option_fields.h"
 #include "config/topic_settings.h"
 #include "controller/configs.h"
@@ -89,8 +90,9 @@ groups::Options GroupOptionsOf(const BrokerOptions& broker, const config::Values
 
 partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo& topic, NodeId broker,
                                     const config::Values& file) {
-  const config::TopicSettings now =
-      config::Resolve({&image.TopicConfigs(topic.id), &image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
+  const config::Values peers = requests::RetentionOfBrokers(image);
+  const config::TopicSettings now = config::Resolve(
+      {&image.TopicConfigs(topic.id), &image.BrokerConfigs(broker), &image.ClusterConfigs(), &file, &peers});
   partition::Settings settings;
   settings.min_insync_replicas = now.min_insync_replicas;
   if (image.quorate_version() >= kQuorateVersionElr) {
@@ -139,6 +141,18 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
     settings.producers_max = std::min<int32_t>(settings.producers_max, partition::Producers::kProducersMax);
   settings.decompression_ratio_max = broker_int("quorate.decompression.ratio.max");
   return settings;
+}
+
+bool MayChangeTopicSettings(const MetadataImage& image, const MetadataDelta& delta, NodeId broker) {
+  if (delta.everything || delta.features_changed || !delta.topic_configs.empty() || !delta.broker_configs.empty())
+    return true;
+  if (delta.brokers.empty()) return false;
+  // Registrations carry values of the brokers' files.
+  const auto own_min_isr = [broker](const MetadataImage& in) {
+    return metadata::MinIsrUnder(kUnsetMinIsr, in, broker);
+  };
+  return delta.base == nullptr || own_min_isr(*delta.base) != own_min_isr(image) ||
+         requests::RetentionOfBrokers(*delta.base) != requests::RetentionOfBrokers(image);
 }
 
 journal::DirectoryPolicy DirectoryPolicyOf(const MetadataImage& image, NodeId broker,

@@ -17,10 +17,11 @@ namespace quorate::node {
 
 groups::Options GroupOptionsOf(const BrokerOptions& broker, const config::Values& properties);
 
-// Computes a topic's effective settings for its replicas. Each value comes from the first source that sets it: the
-// topic's configs, this broker's dynamic configs, the cluster-wide defaults, or `file` (config/topic_settings.h).
+// Computes a topic's effective settings for its replicas, from the layers of config/topic_settings.h.
 partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo& topic, NodeId broker,
                                     const config::Values& file);
+// Whether that result may differ for some topic after `delta`.
+bool MayChangeTopicSettings(const MetadataImage& image, const MetadataDelta& delta, NodeId broker);
 
 journal::DirectoryPolicy DirectoryPolicyOf(const MetadataImage& image, NodeId broker, const config::Values& properties);
 

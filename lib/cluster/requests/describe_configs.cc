@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/memory_budget.h"
+#include "cluster/requests/shared_retention.h"
 #include "config/group_settings.h"
 #include "config/option_fields.h"
 #include "metadata/hosting.h"
@@ -191,7 +192,8 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
   MessageWeight own_weight(MemoryBudget::OfProcess().one_message());
   if (weight == nullptr) weight = &own_weight;
   DescribeConfigsResponse response;
-  const config::Layers node = {nullptr, &image.BrokerConfigs(self), &image.ClusterConfigs(), &file};
+  const config::Values peers = RetentionOfBrokers(image);
+  const config::Layers node = {nullptr, &image.BrokerConfigs(self), &image.ClusterConfigs(), &file, &peers};
   for (const DescribeConfigsRequest::Resource& requested : request.resources) {
     DescribeConfigsResponse::Resource& to = response.resources.emplace_back();
     to.resource = requested.resource;
@@ -245,7 +247,8 @@ void AddOwnConfigs(absl::FunctionRef<config::Values()> own, const std::vector<st
 }
 
 config::Values SharedTopicConfigs(const MetadataImage& image, NodeId self, const config::Values& file) {
-  const config::Layers layers = {nullptr, &image.BrokerConfigs(self), &image.ClusterConfigs(), &file};
+  const config::Values peers = RetentionOfBrokers(image);
+  const config::Layers layers = {nullptr, &image.BrokerConfigs(self), &image.ClusterConfigs(), &file, &peers};
   config::Values shared;
   for (const config::Key& key : config::Keys(config::Resource::kTopic)) {
     const std::vector<config::Setting> settings = config::SettingsOf(key.name, layers);

@@ -14,6 +14,7 @@
 #include "broker/journal/import/kafka_files.h"
 #include "broker/journal/import/unsettled_writes.h"
 #include "broker/journal/segments/partition_directories.h"
+#include "cluster/requests/shared_retention.h"
 #include "config/option_fields.h"
 #include "quorate/migration.h"
 #include "quorate/system.h"
@@ -70,8 +71,9 @@ ImportChecks::ImportChecks(const StoppedNode& node, const LocalReplica& replica,
     : node_(node), replica_(replica), job_(job) {
   const MetadataImage& image = node.image();
   const config::Values file = config::FileValues(node.options());
+  const config::Values peers = requests::RetentionOfBrokers(image);
   settings_ = config::Resolve({&image.TopicConfigs(TopicId(replica.key.topic)), &image.BrokerConfigs(node.options().id),
-                               &image.ClusterConfigs(), &file});
+                               &image.ClusterConfigs(), &file, &peers});
 }
 
 absl::Status ImportChecks::RefuseUnlessForced(const std::string& harm) {
