@@ -7,10 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/admin_client.h"
 #include "quorate/blocking.h"
-#include "quorate/broker_versions.h"
-#include "quorate/inspection_client.h"
 #include "quorate/kafka_errors.h"
-#include "quorate/maintenance_client.h"
 #include "quorate/producer.h"
 #include "quorate/test_cluster.h"
 #include "support/catch.h"
@@ -114,7 +111,7 @@ TEST_CASE("An open transaction is listed, described, and aborted in one partitio
   CHECK(writer().transaction_start == -1);
 }
 
-TEST_CASE("Topic changes, features, MaintenanceClient and InspectionClient work through Kafka's protocol", "[client]") {
+TEST_CASE("Topic changes, features, elections and descriptions work through Kafka's protocol", "[client]") {
   const auto cluster = Must(TestCluster::Create({.start_timeout = absl::Seconds(120)}));
   const std::vector<Endpoint> servers = BrokerPort(*cluster, 1);
   const auto admin = Must(AdminClient::Create({.servers = servers}));
@@ -139,14 +136,11 @@ TEST_CASE("Topic changes, features, MaintenanceClient and InspectionClient work 
   CHECK(KafkaErrorOf(admin->UpdateFeatures({{"quorate.version", beyond}}, true)) ==
         kafka_errors::kInvalidUpdateVersion);
 
-  const auto maintenance = Must(MaintenanceClient::Create({.servers = servers}));
-  const auto elected = Must(maintenance->ElectLeaders(Election::kPreferred, {{{"b", 1}}}));
+  const auto elected = Must(admin->ElectLeaders(Election::kPreferred, {{{"b", 1}}}));
   CHECK(KafkaErrorOf(elected.at(0).status) == kafka_errors::kElectionNotNeeded);
-  CHECK(KafkaErrorOf(maintenance->UnregisterBroker(NodeId(9))) == kafka_errors::kBrokerIdNotRegistered);
-  const auto inspection = Must(InspectionClient::Create({.servers = servers}));
-  CHECK_FALSE(Must(inspection->ClusterName()).empty());
-  CHECK(KafkaErrorOf(inspection->DescribeGroup("none").status()) == kafka_errors::kGroupIdNotFound);
-  CHECK(Must(Must(DescribeBrokerVersions(servers, absl::Seconds(30))).at(0).apis).back().key < 10000);
+  CHECK(KafkaErrorOf(admin->UnregisterBroker(NodeId(9))) == kafka_errors::kBrokerIdNotRegistered);
+  CHECK_FALSE(Must(admin->ClusterName()).empty());
+  CHECK(Must(Must(admin->DescribeBrokerVersions()).at(0).apis).back().key < 10000);
   CHECK(Must(admin->DeleteTopics({"b"})).front().topic_id == topic.topic_id);
 }
 

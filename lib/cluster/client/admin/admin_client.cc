@@ -14,7 +14,6 @@
 #include "cluster/client/factories.h"
 #include "cluster/requests/admin_codec.h"
 #include "cluster/requests/methods.h"
-#include "quorate/broker_versions.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "wire/messages/quorate.h"
