@@ -80,8 +80,6 @@ struct DeclaredTopic {
   std::function<void(QuorumOptions& options)> configure_group = {};
 };
 
-using KeyedWriteOptions = WriteOptions;  // its name in release 0.5
-
 struct ClusterListenerOptions {
   // A host replaces the one at which the instance listens; "::" means all addresses, and "0.0.0.0" those of IPv4. A
   // port replaces a controller's port in `members`, or another instance's port in `address`. Others are still told

@@ -322,7 +322,7 @@ TEST_CASE_METHOD(Counters, "A bad call by key costs only that call", "[keyed_cal
   ClusterMember& member = Open(std::move(options));
 
   CHECK_THAT(Shown(member.Write("counts", "a", "", {kPatience})), Contains("the record is empty"));
-  const KeyedWriteOptions too_new{.timeout = kPatience, .host_version = 7};
+  const WriteOptions too_new{.timeout = kPatience, .host_version = 7};
   CHECK(ReasonOf(member.Write("counts", "a", "a", too_new).status()) == Reason::kUnsupportedVersion);
   CHECK(absl::IsNotFound(member.Query("counts", "a", "a", kPatience).status()));
   CHECK_THAT(Shown(member.Query("counts", "a", "throw", kPatience)), Contains("a bad question"));
