@@ -43,7 +43,8 @@ struct SqliteOptions {
   // Each member needs its own. The database is the file "database.sqlite" in it, whose tables "quorate_note" and
   // "quorate_migrations" are the library's.
   std::string directory = {};
-  // Only for a program that had no migrations at first: what it passed to the other constructor, unchanged.
+  // Only for a program that had no migrations at first. It runs once, in a database without tables, and must insert no
+  // rows. Open refuses an edited one.
   std::string schema = {};
   // Each has any number of statements, and runs as one transaction. Add to the end, and edit only one that has failed.
   std::vector<std::string> migrations = {};
@@ -77,11 +78,6 @@ class SqliteStateMachine : public DiskStateMachine {
   using Rows = std::vector<std::vector<std::string>>;
 
   explicit SqliteStateMachine(SqliteOptions options);
-  // A program without migrations, and so without their rules. `schema` runs once, in a database without tables, and
-  // must insert no rows. Open refuses an edited one.
-  template <typename = void>  // or gcc 12 finds {.directory = …} ambiguous
-  explicit SqliteStateMachine(const std::string& directory, std::string schema = {})
-      : SqliteStateMachine(SqliteOptions{.directory = directory, .schema = std::move(schema)}) {}
   ~SqliteStateMachine() override;
 
   // Runs one statement, with a parameter for each "?". Outside of ApplyRecord, a statement that writes fails, and

@@ -13,7 +13,8 @@ namespace quorate::databases_test {
 namespace {
 
 struct SqliteBlobs final : SqliteStateMachine {
-  explicit SqliteBlobs(const std::string& directory) : SqliteStateMachine(directory, "CREATE TABLE t (a)") {}
+  explicit SqliteBlobs(const std::string& directory)
+      : SqliteStateMachine({.directory = directory, .schema = "CREATE TABLE t (a)"}) {}
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     return Execute(std::string(record.data)).status();
   }

@@ -14,7 +14,7 @@ namespace {
 struct SqliteLetters : SqliteStateMachine {
   using SqliteStateMachine::SqliteStateMachine;
   explicit SqliteLetters(const std::string& directory)
-      : SqliteStateMachine(directory, "CREATE TABLE letters (letter PRIMARY KEY, n)") {}
+      : SqliteStateMachine({.directory = directory, .schema = "CREATE TABLE letters (letter PRIMARY KEY, n)"}) {}
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     return Execute("INSERT INTO letters VALUES (?, 1) ON CONFLICT DO UPDATE SET n = n + 1", {record.data}).status();
   }

@@ -15,7 +15,7 @@ namespace {
 // A record with a space is a careless statement, and any other is a new row.
 struct SqliteWords final : SqliteStateMachine {
   explicit SqliteWords(const std::string& directory, const std::string& more_schema = "")
-      : SqliteStateMachine(directory, more_schema + "CREATE TABLE words (word NOT NULL)") {}
+      : SqliteStateMachine({.directory = directory, .schema = more_schema + "CREATE TABLE words (word NOT NULL)"}) {}
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     if (record.data.find(' ') == absl::string_view::npos)
       return Execute("INSERT INTO words VALUES (?)", {record.data}).status();
