@@ -75,8 +75,6 @@ struct SqliteOptions {
 
 class SqliteStateMachine : public DiskStateMachine {
  public:
-  using Rows = std::vector<std::vector<std::string>>;
-
   explicit SqliteStateMachine(SqliteOptions options);
   ~SqliteStateMachine() override;
 
@@ -88,8 +86,6 @@ class SqliteStateMachine : public DiskStateMachine {
   //   Internal            The machine has failed. The member halts, whatever ApplyRecord returns.
   // Elsewhere, a violated constraint is FailedPrecondition, and undoes only its statement.
   absl::StatusOr<SqlRows> RunSql(const std::string& statement, absl::Span<const SqlValue> parameters = {});
-  // As RunSql, but all values are text, and NULL is returned as an empty string. SQLite sorts text after all numbers.
-  absl::StatusOr<Rows> Execute(const std::string& statement, absl::Span<const absl::string_view> parameters = {});
   // Runs any number of statements that somebody else has written, and returns all their rows, up to 64 MiB. Each
   // mistake in them is FailedPrecondition, and rolls the record back. Outside of ApplyRecord, they may only read. The
   // program needs a migration, which may be empty.

@@ -117,30 +117,6 @@ absl::StatusOr<SqlRows> SqliteStateMachine::RunSql(const std::string& statement,
   return rows;
 }
 
-absl::StatusOr<SqliteStateMachine::Rows> SqliteStateMachine::Execute(const std::string& statement,
-                                                                     absl::Span<const absl::string_view> parameters) {
-  if (sqlite_ == nullptr) return SqliteIsClosed();
-  const auto bind = [&](sqlite3_stmt* prepared) {
-    int index = 0;
-    for (const absl::string_view value : parameters) {
-      const char* const bytes = value.empty() ? "" : value.data();  // a null pointer would bind NULL
-      const int code = sqlite3_bind_text64(prepared, ++index, bytes, value.size(), SQLITE_STATIC, SQLITE_UTF8);
-      if (code != SQLITE_OK) return code;
-    }
-    return SQLITE_OK;
-  };
-  Rows rows;
-  const auto add_row = [&](sqlite3_stmt* running) {
-    std::vector<std::string>& row = rows.emplace_back();
-    for (int column = 0; column < sqlite3_column_count(running); ++column) {
-      const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(running, column));
-      row.emplace_back(bytes == nullptr ? "" : bytes, static_cast<size_t>(sqlite3_column_bytes(running, column)));
-    }
-  };
-  if (absl::Status ran = sqlite_->RunOne(*this, statement, bind, add_row); !ran.ok()) return ran;
-  return rows;
-}
-
 absl::StatusOr<SqlRows> SqliteStateMachine::RunClientSql(const std::string& statements) {
   if (sqlite_ == nullptr) return SqliteIsClosed();
   if (sqlite_options_.migrations.empty()) {
@@ -208,7 +184,7 @@ absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
   if (status.ok()) status = sqlite_->migrations.Load();
   if (status.ok()) status = sqlite_->first_schema.Check();
   if (!status.ok()) return status;
-  const absl::StatusOr<Rows> note = Execute("SELECT note FROM quorate_note WHERE id = 1");
+  const absl::StatusOr<SqlRows> note = RunSql("SELECT note FROM quorate_note WHERE id = 1");
   if (!note.ok()) return note.status();
   const absl::StatusOr<bool> has_data = sqlite_->first_schema.HasData();
   if (!has_data.ok()) return has_data.status();
@@ -216,7 +192,7 @@ absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
   if (status.ok()) status = sqlite_->first_schema.CheckPragmas(!note->empty());
   if (!status.ok()) return status;
   OpenedDatabase opened = sqlite_->from_set_up;
-  opened.note = note->empty() ? "" : note->front()[0];
+  opened.note = note->empty() ? "" : note->front()[0].text();
   opened.has_data = *has_data;
   if (applied_migrations() > 0 && sqlite_->transaction.HasUsedUpCounter().value_or(false)) {
     opened.warnings.emplace_back(

@@ -15,9 +15,7 @@ namespace {
 struct SqliteBlobs final : SqliteStateMachine {
   explicit SqliteBlobs(const std::string& directory)
       : SqliteStateMachine({.directory = directory, .schema = "CREATE TABLE t (a)"}) {}
-  absl::Status ApplyRecord(const CommittedRecord& record) override {
-    return Execute(std::string(record.data)).status();
-  }
+  absl::Status ApplyRecord(const CommittedRecord& record) override { return RunSql(std::string(record.data)).status(); }
   absl::Status Write(const char* text) {
     const absl::Status applied = Apply({RecordOf(text)});
     return applied.ok() ? Commit("note") : applied;
@@ -48,7 +46,7 @@ TEST_CASE("A failed sync in SQLite's automatic checkpoint fails the commit, and 
   {
     SqliteBlobs blobs(root.path());
     REQUIRE(blobs.Open().ok());
-    REQUIRE(blobs.Execute(pragma).ok());
+    REQUIRE(blobs.RunSql(pragma).ok());
     REQUIRE(blobs.Write("INSERT INTO t VALUES (1)").ok());
     sqlite3_file* file = nullptr;
     REQUIRE(sqlite3_file_control(blobs.db(), "main", which, &file) == SQLITE_OK);
@@ -78,7 +76,7 @@ TEST_CASE("Deleting rows shrinks SQLite's files, also without further commits") 
   CHECK(blobs.ProbeDatabaseFiles().ok());
   CHECK(bytes() < 200'000);
   CHECK(blobs.Sync().ok());
-  CHECK(blobs.Execute("SELECT rowid FROM t WHERE a = zeroblob(100000)").value() == SqliteBlobs::Rows{{"2"}});
+  CHECK(blobs.RunSql("SELECT rowid FROM t WHERE a = zeroblob(100000)").value() == SqlRows{SqlRow{SqlValue(2)}});
 }
 
 }  // namespace

@@ -81,7 +81,6 @@ TEST_CASE("A read can't change what later records do in SQLite") {
                               "EXPLAIN PRAGMA foreign_keys = 0", "PRAGMA query_only = 1", "VACUUM",
                               "PRAGMA synchronous = OFF", "PRAGMA max_page_count = 1", "ATTACH ':memory:' AS a"}) {
     CHECK_THAT(replica.Read(setting), matchers::Contains("isn't allowed in a read"));
-    CHECK_FALSE(replica.Execute(setting).ok());
   }
   CHECK_FALSE(replica.RunSql("CREATE TEMP TABLE users (a)").ok());
   CHECK(replica.Read("PRAGMA main.foreign_keys;;PRAGMA cache_size = 100;;PRAGMA quick_check(users)") == "1 ok");

@@ -16,11 +16,11 @@ struct SqliteLetters : SqliteStateMachine {
   explicit SqliteLetters(const std::string& directory)
       : SqliteStateMachine({.directory = directory, .schema = "CREATE TABLE letters (letter PRIMARY KEY, n)"}) {}
   absl::Status ApplyRecord(const CommittedRecord& record) override {
-    return Execute("INSERT INTO letters VALUES (?, 1) ON CONFLICT DO UPDATE SET n = n + 1", {record.data}).status();
+    return RunSql("INSERT INTO letters VALUES (?, 1) ON CONFLICT DO UPDATE SET n = n + 1", {record.data}).status();
   }
   std::string Dump() {
-    const auto rows = Execute("SELECT group_concat(letter || n) FROM letters");
-    return rows.ok() ? rows->at(0).at(0) : rows.status().ToString();
+    const auto rows = RunSql("SELECT group_concat(letter || n) FROM letters");
+    return rows.ok() ? rows->at(0).at(0).text() : rows.status().ToString();
   }
 };
 
@@ -31,9 +31,9 @@ struct MigratedSqliteLetters final : SqliteLetters {
                        .migrations = {"CREATE TABLE letters (letter PRIMARY KEY CHECK (letter <> 'h'))",
                                       "ALTER TABLE letters ADD COLUMN n"}}) {}
   absl::Status ApplyRecord(const CommittedRecord& record) override {
-    const auto rows = Execute("SELECT CURRENT_TIMESTAMP || hex(randomblob(4))");
+    const auto rows = RunSql("SELECT CURRENT_TIMESTAMP || hex(randomblob(4))");
     if (!rows.ok()) return rows.status();
-    if (record.result != nullptr) *record.result = rows->at(0).at(0);
+    if (record.result != nullptr) *record.result = rows->at(0).at(0).text();
     return SqliteLetters::ApplyRecord(record);
   }
 };

@@ -18,14 +18,14 @@ struct SqliteWords final : SqliteStateMachine {
       : SqliteStateMachine({.directory = directory, .schema = more_schema + "CREATE TABLE words (word NOT NULL)"}) {}
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     if (record.data.find(' ') == absl::string_view::npos)
-      return Execute("INSERT INTO words VALUES (?)", {record.data}).status();
-    ignored = Execute(std::string(record.data)).status();
+      return RunSql("INSERT INTO words VALUES (?)", {record.data}).status();
+    ignored = RunSql(std::string(record.data)).status();
     return absl::OkStatus();
   }
   std::string Dump() {
-    const Rows rows = Execute("SELECT word FROM words ORDER BY rowid").value();
+    const SqlRows rows = RunSql("SELECT word FROM words ORDER BY rowid").value();
     std::string text;
-    for (const auto& row : rows) text += row[0] + ";";
+    for (const auto& row : rows) text += row[0].text() + ";";
     return text;
   }
   absl::Status ignored;
@@ -36,12 +36,12 @@ TEST_CASE("The SQLite adapter passes the conformance suite") { CheckConformance<
 TEST_CASE("SQLite stores nothing without the note") {
   const testing::TempDir root;
   SqliteWords words(root / "new/folder");
-  CHECK_FALSE(words.Execute("SELECT 1").ok());
+  CHECK_FALSE(words.RunSql("SELECT 1").ok());
   REQUIRE(words.Open().ok());
-  CHECK_THAT(words.Execute("INSERT INTO words VALUES (1)").status().ToString(), matchers::Contains("only ApplyRecord"));
+  CHECK_THAT(words.RunSql("INSERT INTO words VALUES (1)").status().ToString(), matchers::Contains("only ApplyRecord"));
   for (const char* beginning : {"BEGIN", "SAVEPOINT mine"}) {
-    CHECK_FALSE(words.Execute(beginning).ok());
-    CHECK_FALSE(words.Execute("INSERT INTO words VALUES (1)").ok());
+    CHECK_FALSE(words.RunSql(beginning).ok());
+    CHECK_FALSE(words.RunSql("INSERT INTO words VALUES (1)").ok());
   }
   for (const char* ending : {"COMMIT TRANSACTION", "INSERT OR ROLLBACK INTO words VALUES (NULL)"}) {
     CHECK_THAT(words.Apply({RecordOf("a"), RecordOf(ending)}).ToString(),
@@ -58,16 +58,16 @@ TEST_CASE("SQLite keeps any bytes, and tells a violated constraint from a failur
   REQUIRE(words.Apply({RecordOf(binary), RecordOf({}), RecordOf("INSERT INTO words VALUES (NULL)")}).ok());
   CHECK(absl::IsFailedPrecondition(words.ignored));
   CHECK(words.Dump() == binary + ";;");
-  CHECK(absl::IsInvalidArgument(words.Execute("SELECT 1; SELECT 2").status()));
+  CHECK(absl::IsInvalidArgument(words.RunSql("SELECT 1; SELECT 2").status()));
 }
 
 TEST_CASE("SQLite's kept statements act like new ones") {
   const testing::TempDir root;
   SqliteWords words(root.path(), "CREATE VIEW one AS SELECT 1;");
   REQUIRE(words.Open().ok());
-  const auto first = [&](const std::string& text) { return words.Execute(text).value()[0][0]; };
-  CHECK(words.Execute("SELECT typeof(?)", {"7"}).value()[0][0] == "text");
-  CHECK(first("SELECT typeof(?)") == "null");
+  const auto first = [&](const std::string& text) { return words.RunSql(text).value()[0][0].ToString(); };
+  CHECK(words.RunSql("SELECT typeof(?)", {"7"}).value()[0][0].text() == "text");
+  CHECK_FALSE(words.RunSql("SELECT typeof(?)").ok());
   CHECK(first("SELECT * FROM one") == "1");
   REQUIRE(words.Apply({RecordOf("DROP VIEW one"), RecordOf("CREATE VIEW one AS SELECT 2")}).ok());
   CHECK(first("SELECT * FROM one") == "2");
@@ -142,7 +142,7 @@ TEST_CASE("SQLite remembers the damage that a read has met") {
   CHECK(words.ProbeDatabaseFiles().ok());
   std::fstream(root / "database.sqlite").seekp(8192) << "damage";
   sqlite3_db_release_memory(words.db());
-  CHECK_FALSE(words.Execute("SELECT word FROM words").ok());
+  CHECK_FALSE(words.RunSql("SELECT word FROM words").ok());
   CHECK_THAT(words.ProbeDatabaseFiles().ToString(), matchers::Contains("is damaged"));
 }
 

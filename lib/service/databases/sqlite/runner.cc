@@ -199,7 +199,7 @@ absl::StatusOr<SqliteStatement> SqlRunner::PrepareOne(const std::string& text) {
   SqliteStatement statement = PrepareSqlite(db_, text.c_str(), &rest);
   if (statement == nullptr && SqliteCode(db_) != SQLITE_OK) return FailureToPrepare();
   if (statement == nullptr || absl::string_view(rest).find_first_not_of("; \t\r\n") != absl::string_view::npos) {
-    return absl::InvalidArgumentError("SQLite: Execute takes exactly one statement");
+    return absl::InvalidArgumentError("SQLite: RunSql takes exactly one statement");
   }
   if (scope_ == nullptr) return statement;
   CheckSqlStatement(*scope_, statement.get());
@@ -266,7 +266,7 @@ absl::Status SqlRunner::RunOne(const std::string& text, Bind bind, OnRow on_row)
   if (!status.ok() || !was_outside || !IsInTransaction(db_)) return status;
   // The next record would commit what a read has written in this transaction, on this member alone.
   if (absl::Status ended = RunOwn("ROLLBACK"); !ended.ok()) return ended;
-  return absl::InvalidArgumentError("SQLite: Execute must not begin a transaction; a read sees one state without it");
+  return absl::InvalidArgumentError("SQLite: RunSql must not begin a transaction; a read sees one state without it");
 }
 
 void SqlRunner::RunScript(const std::string& text, OnRow on_row, OnRow before_step) {
