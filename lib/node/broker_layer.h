@@ -37,8 +37,6 @@ class RecordPlane {
   virtual void Start() = 0;
   // Adds the replicas to the handlers' dependencies, and registers all APIs.
   [[nodiscard]] virtual kafka::ApiTable MakeTable(kafka::Backend backend, kafka::GuardParts guard) const = 0;
-  // For a port without sockets.
-  virtual void ServeRpcs(RpcServer* port) = 0;
   // Adds the directories, and what this broker can prove about its logs.
   virtual void AddToRegistration(broker::LifecycleOptions* registration) const = 0;
   // The caller must stop the reporter before the plane is destroyed.

@@ -15,7 +15,6 @@
 #include "base/problem_kinds.h"
 #include "base/recent_problems.h"
 #include "broker/groups/coordinator.h"
-#include "broker/handlers/replica_methods.h"
 #include "broker/journal/journal.h"
 #include "broker/replicas/replicas.h"
 #include "broker/reports/journal_logs.h"
@@ -155,10 +154,6 @@ kafka::ApiTable KafkaPlane::MakeTable(kafka::Backend backend, kafka::GuardParts 
   kafka::ApiTable table(std::move(guard));
   kafka::ServeBrokerApis(backend, &table);
   return table;
-}
-
-void KafkaPlane::ServeRpcs(RpcServer* port) {
-  kafka::ServeReplicas(port, replicas_.get(), given_.access->authorizer());
 }
 
 DiskReport KafkaPlane::disk_report() const {

@@ -38,7 +38,6 @@ class KafkaPlane final : public RecordPlane {
   absl::Status Open() override;
   void Start() override;
   [[nodiscard]] kafka::ApiTable MakeTable(kafka::Backend backend, kafka::GuardParts guard) const override;
-  void ServeRpcs(RpcServer* port) override;
   void AddToRegistration(broker::LifecycleOptions* registration) const override;
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor) override;
 

@@ -172,7 +172,6 @@ void ProtocolServer::MakeChannel() {
 absl::Status ProtocolServer::Serve(NodeListener* listener, const std::string& name, bool is_controller) {
   if (!listener->SupportsKafka()) {
     if (!given_.options->is_broker || is_controller) return absl::OkStatus();
-    if (records_ != nullptr) records_->ServeRpcs(listener->server());
     if (rpc_table_ == nullptr) rpc_table_ = std::make_shared<const kafka::ApiTable>(MakeTable());
     kafka::ServeKafkaCalls(listener->server(), rpc_table_, FactsForApiVersions(given_), name, given_.clock,
                            [this] { return stopped_.load(); });

@@ -11,5 +11,5 @@ list(TRANSFORM cold_handlers APPEND .cc)
 
 quorate_room(kafka
   SOURCES ${hot_handlers}
-  COLD_SOURCES replica_methods.cc broker_apis.cc ${cold_handlers}
+  COLD_SOURCES broker_apis.cc ${cold_handlers}
   DEPENDS quorate::broker quorate::client quorate::kafka_core)

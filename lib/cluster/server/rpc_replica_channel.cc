@@ -23,8 +23,7 @@
 namespace quorate::kafka {
 namespace {
 
-// The Kafka API versions that this channel sends through the RPC method kKafkaCall. Nodes of release 0.2.0 serve these
-// versions too.
+// The Kafka API versions that this channel sends through the RPC method kKafkaCall.
 constexpr int16_t kFetchVersion = 18;
 constexpr int16_t kListOffsetsVersion = 9;
 constexpr int16_t kJoinGroupVersion = 9;
@@ -38,8 +37,7 @@ constexpr int16_t kAddPartitionsVersion = 5;
 constexpr int16_t kMarkersVersion = 2;
 constexpr int16_t kTransactionsVersion = 5;
 
-// An RPC has no handshake, so each request names its addressee. The name is part of the client id, where earlier
-// releases ignore it.
+// An RPC has no handshake, so each request names its addressee. The name is part of the client id.
 constexpr char kRpcClientId[] = "broker";
 constexpr char kAddressedClientId[] = "broker>";
 std::string ClientIdFor(ClusterId cluster, NodeId to) {

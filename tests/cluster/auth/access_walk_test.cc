@@ -256,10 +256,6 @@ TEST_CASE("Every RPC method refuses a user without rights", "[node]") {
     CHECK(cluster.CallAs("eve", cluster.Clients(node), requests::kDescribeCluster, "").ok());
     CHECK(KafkaErrorOf(cluster.CallAs("eve", cluster.Controllers(node), requests::kDescribeCluster, "").status()) ==
           31);
-    for (const char* name : {"Fetch", "ListOffsets", "Produce"}) {
-      const std::string method = absl::StrCat("/quorate.v1.Replicas/", name);
-      CHECK(KafkaErrorOf(cluster.CallAs("eve", cluster.Clients(node), method, "").status()) == 31);
-    }
   }
   CHECK(cluster.AllBrokersRunning());
   CHECK(cluster.Image(1)->FindTopic("secret").has_value());

@@ -1,5 +1,4 @@
-// Tests replication over RPCs. A broker must still serve the methods of release 0.2.0. A stopped RpcReplicaChannel
-// must not use its RPC client.
+// Tests replication over RPCs. A stopped RpcReplicaChannel must not use its RPC client.
 #include <atomic>
 #include <future>
 #include <memory>
@@ -7,7 +6,6 @@
 #include <thread>
 #include <utility>
 
-#include "broker/batches/batch_builder.h"
 #include "cluster/server/rpc_replica_channel.h"
 #include "metadata/image_builder.h"
 #include "node/records_fixture.h"
@@ -16,9 +14,7 @@
 #include "support/wait.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
-#include "wire/messages/fetch.h"
 #include "wire/messages/log_offsets.h"
-#include "wire/messages/produce.h"
 
 namespace quorate::node {
 namespace {
@@ -72,55 +68,6 @@ TEST_CASE("A replica channel that has stopped doesn't use its RPC client") {
   CHECK(client.calls == calls);
 }
 
-// Calls broker 1 the way release 0.2.0 does. That release sends a request body without a header, in a fixed version.
-template <typename Request>
-std::string CallAsRelease02(RecordsCluster& cluster, const char* method, const Request& request, int16_t version) {
-  wire::Writer out;
-  wire::Encode(request, version, &out);
-  const absl::StatusOr<std::string> response =
-      cluster.Call(cluster.Clients(1), method, kafka::ReadSlices(out.Finish()).value());
-  REQUIRE(response.ok());
-  return *response;
-}
-
-TEST_CASE("A broker serves the replication methods of release 0.2.0") {
-  RecordsCluster cluster(1);
-  cluster.StartAll();
-  REQUIRE(cluster.Create(cluster.AwaitController(), "orders", 1, 1).ok());
-  REQUIRE(cluster.Await([&] { return cluster.Partition(1, "orders", 0).has_value(); }));
-  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
-  REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = 0}).ok());
-
-  wire::ListOffsetsRequest list;
-  list.topics.emplace_back().name = "orders";
-  list.topics[0].partitions.push_back({0, -1, wire::kLatestTimestamp});
-  const auto listed =
-      wire::Decode<wire::ListOffsetsResponse>(CallAsRelease02(cluster, "/quorate.v1.Replicas/ListOffsets", list, 9), 9);
-  REQUIRE(listed.ok());
-  CHECK(listed->topics.at(0).partitions.at(0).offset == 1);
-
-  wire::FetchRequest fetch;
-  fetch.topics.emplace_back().topic_id = Uuid(7, 7);
-  fetch.topics[0].partitions.emplace_back();
-  const auto fetched =
-      wire::Decode<wire::FetchResponse>(CallAsRelease02(cluster, "/quorate.v1.Replicas/Fetch", fetch, 17), 17);
-  REQUIRE(fetched.ok());
-  CHECK(fetched->responses.at(0).partitions.at(0).error_code == wire::kUnknownTopicId);
-
-  wire::BatchBuilder builder({});
-  builder.Add({.timestamp = 1, .value = "second"});
-  const std::string batch = builder.Build();
-  wire::ProduceRequest produce;
-  produce.acks = -1;
-  produce.timeout_ms = 1000;
-  produce.topic_data.emplace_back().name = "orders";
-  produce.topic_data[0].partition_data.emplace_back().records = batch;
-  const auto produced =
-      wire::Decode<wire::ProduceResponse>(CallAsRelease02(cluster, "/quorate.v1.Replicas/Produce", produce, 12), 12);
-  REQUIRE(produced.ok());
-  CHECK(produced->responses.at(0).partition_responses.at(0).base_offset == 1);
-}
-
 TEST_CASE("A broker refuses a call that is addressed to another node") {
   RecordsCluster cluster(1);
   cluster.StartAll();
@@ -130,7 +77,7 @@ TEST_CASE("A broker refuses a call that is addressed to another node") {
     const std::string frame = kafka::ReadSlices(wire::EncodeRequestFrame(header, wire::ListOffsetsRequest())).value();
     return cluster.Call(cluster.Clients(1), kafka::kKafkaCall, frame.substr(wire::kFrameLengthBytes)).status();
   };
-  CHECK(call_as("broker").ok());  // as release 0.3 calls
+  CHECK(call_as("broker").ok());  // it names no addressee
   CHECK(ReasonOf(call_as("broker>1@" + Uuid(7, 7).ToString())) == Reason::kNotLeader);
 }
 
