@@ -97,9 +97,9 @@ struct ReadAnswer {
 class ProposalClient {
  public:
   // kInvalidArgument for options that make no sense. Connects to nobody yet. The client speaks quorate's TCP protocol,
-  // and gRPC only to a server that declines it: one of release 1.0 or earlier, or a proxy. Link quorate::service.
+  // and gRPC only to a server that declines it: one without `serve_tcp`, or a proxy. Link quorate::service.
   static absl::StatusOr<std::unique_ptr<ProposalClient>> Create(ProposalClientOptions options);
-  // The same without gRPC; link quorate::member. A server of release 1.0 gets unary calls in place of the stream.
+  // The same without gRPC; link quorate::member.
   static absl::StatusOr<std::unique_ptr<ProposalClient>> CreateTcp(ProposalClientOptions options);
   virtual ~ProposalClient() = default;  // = Close()
 

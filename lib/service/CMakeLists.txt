@@ -9,7 +9,7 @@ if(QUORATE_TCP)
             member/own_log_store.cc
             member/own_methods.cc member/quorum_member.cc member/run_until_signalled.cc member/safe_start.cc
             test_quorum/test_quorum.cc
-            client/client_creation.cc client/socket_links.cc client/unary_streams.cc member/member_clients.cc
+            client/client_creation.cc client/socket_links.cc member/member_clients.cc
             proposal_service.cc service_core.cc service_session.cc
     SEEDED_SOURCES ${clients}
     DEPENDS quorate::tcp quorate::quorum)

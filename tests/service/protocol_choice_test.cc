@@ -1,4 +1,4 @@
-// Tests when clients and forwarders speak the TCP protocol, gRPC or unary calls, and when they dial again.
+// Tests when clients and forwarders speak the TCP protocol or gRPC, and when they dial again.
 #include <pthread.h>
 
 #include <array>
@@ -28,7 +28,7 @@ constexpr ProposeOptions kUnhurried{.timeout = absl::Minutes(1)};
 // A real proposal service, in front of a node that returns each record as its result while it leads.
 class EchoMember final : public testing::IdleNode {
  public:
-  explicit EchoMember(int number, GrpcListenerOptions port = {}, bool has_grpc = true) {
+  explicit EchoMember(int number, GrpcListenerOptions port = {}) {
     id = NodeId(number);
     Learn({Epoch(1), id});
     port.bind = {"", "127.0.0.1", 0};
@@ -40,7 +40,7 @@ class EchoMember final : public testing::IdleNode {
       ++(name.data() == std::string("quorate-rpc") ? over_tcp : over_grpc);
       return true;
     };
-    service = service::CreateService(options, listener.get(), has_grpc ? service::WithGrpc() : nullptr).value();
+    service = service::CreateService(options, listener.get(), service::WithGrpc()).value();
     REQUIRE(listener->Start().ok());
   }
   ~EchoMember() override {
@@ -69,7 +69,7 @@ class EchoMember final : public testing::IdleNode {
 
 bool IsOurPreamble(absl::string_view bytes) { return absl::StartsWith(bytes, net::kTcpPreamble); }
 
-Doorman::Judge AsRelease1(const EchoMember& member) {
+Doorman::Judge DecliningStreams(const EchoMember& member) {
   return [port = member.listener->port()](absl::string_view first) {
     const bool is_stream =
         IsOurPreamble(first) && transport::IsForStream(transport::TcpPurpose{first[net::kTcpPreamble.size()]});
@@ -192,43 +192,6 @@ TEST_CASE("A client doesn't fall back because a server was frozen") {
   CHECK(member.over_grpc == 0);
 }
 
-TEST_CASE("A server that declines only the stream gets gRPC, or without gRPC unary calls") {
-  const bool has_grpc = GENERATE(false, true);
-  EchoMember leader(1);
-  const Doorman old(AsRelease1(leader));
-  EchoMember follower(2, {}, has_grpc);
-  follower.Follow(leader.id, old.endpoint());
-  const auto create = has_grpc ? &ProposalClient::Create : &ProposalClient::CreateTcp;
-  for (const Endpoint& server : {old.endpoint(), follower.endpoint()}) {
-    const auto client = create({.servers = {server}, .forwarding = true}).value();
-    CheckEcho(*client);
-    Answers<Proposed> answers;
-    for (int i = 0; i < 200; ++i) client->Propose(std::to_string(i), kUnhurried, answers.Next());
-    const auto all = answers.Wait();
-    REQUIRE(all.size() == 200);
-    for (size_t i = 0; i < all.size(); ++i) CHECK(all[i].value().results.at(0) == std::to_string(i));
-  }
-  // Beside a stream, only the questions for the history are unary calls, and their pauses double.
-  CHECK((has_grpc ? leader.over_tcp < 20 : leader.over_grpc == 0));
-  CHECK((leader.service->counters().streams > 0) == has_grpc);
-}
-
-TEST_CASE("A forwarder without gRPC doesn't pass a client's proposal off as its own") {
-  const TlsOptions tls = TlsForLoopback();
-  EchoMember leader(1, {.tls = tls, .serve_tcp = false});
-  EchoMember follower(2, {.tls = tls}, /*has_grpc=*/false);
-  follower.Follow(leader.id, leader.endpoint());
-  const auto client =
-      ProposalClient::Create({.servers = {follower.endpoint()}, .forwarding = true, .tls = tls}).value();
-  absl::Status refusal;
-  const auto names_the_remedy = [&] {
-    refusal = ProposeAndWait(*client, "hello", {.timeout = absl::Milliseconds(300)}).status();
-    return absl::StrContains(refusal.message(), "QuorumMember::Open");
-  };
-  CHECK(testing::WaitUntil(names_the_remedy, absl::Minutes(1)));
-  CHECK(leader.service->counters().proposals == 0);
-}
-
 TEST_CASE("A stream that leads to the wrong member is opened again") {
   const bool is_forwarded = GENERATE(false, true);
   EchoMember leader(1);
@@ -248,10 +211,10 @@ TEST_CASE("A client that is closed while it chooses a protocol answers each call
   const int connections_before = GENERATE(1, 2, 3, 4);
   EchoMember member(1);
   std::atomic<int> connections = 0;
-  const Doorman old([&](absl::string_view first) {
-    return ++connections >= connections_before ? Doorman::Verdict{.holds = true} : AsRelease1(member)(first);
+  const Doorman port([&](absl::string_view first) {
+    return ++connections >= connections_before ? Doorman::Verdict{.holds = true} : DecliningStreams(member)(first);
   });
-  const auto client = ProposalClient::Create({.servers = {old.endpoint()}}).value();
+  const auto client = ProposalClient::Create({.servers = {port.endpoint()}}).value();
   Answers<Proposed> answers;
   client->Propose("hello", kUnhurried, answers.Next());
   REQUIRE(testing::WaitUntil([&] { return connections >= connections_before; }, absl::Minutes(1)));

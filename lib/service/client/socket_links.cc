@@ -4,7 +4,6 @@
 
 #include "net/tls_context.h"
 #include "quorate/status.h"
-#include "service/client/unary_streams.h"
 #include "transport/tcp_rpc_client.h"
 
 namespace quorate::service {
@@ -27,10 +26,9 @@ absl::StatusOr<ClientLinks> SocketLinks(absl::StatusOr<std::shared_ptr<net::IoTh
   };
   links.make_rpc = [make_rpc] { return make_rpc(absl::InfiniteDuration()); };
   links.make_poll_rpc = [make_rpc] { return make_rpc(kPollIdleMax); };
-  links.make_streams = [io = *thread, tls = options.tls, security, grpc, caller,
-                        rpc = links.make_rpc](Executor* executor) {
-    return transport::NewTcpStreamClient(
-        io, security, grpc == nullptr ? NewUnaryStreams(io.get(), rpc()) : grpc->streams(executor, tls), caller);
+  links.make_streams = [io = *thread, tls = options.tls, security, grpc, caller](Executor* executor) {
+    return transport::NewTcpStreamClient(io, security, grpc == nullptr ? nullptr : grpc->streams(executor, tls),
+                                         caller);
   };
   return links;
 }

@@ -26,7 +26,7 @@ struct GrpcLinks {
 // Defined in quorate::service.
 const GrpcLinks* WithGrpc();
 
-// `grpc` may be null in these functions. A declined stream then becomes unary calls. A thread that hasn't started
+// `grpc` may be null in these functions. A declined stream then fails. A thread that hasn't started
 // becomes kOverloaded.
 absl::StatusOr<ClientLinks> SocketLinks(absl::StatusOr<std::shared_ptr<net::IoThread>> thread,
                                         const TcpRpcClientOptions& options, const GrpcLinks* grpc,
