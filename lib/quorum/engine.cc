@@ -484,8 +484,6 @@ void Engine::ReportToHost() {
   report.seeks_leader = core.leader().id == kNoNode;
   report.commits = report.leads && core.high_watermark() < core.log_end().end;
   report.applies = feed_.applied_end() < core.high_watermark();
-  report.applied = std::min(feed_.reached(), core.high_watermark());
-  if (!feed_.loading() && !feed_.apply_stalled()) report.unapplied = core.high_watermark() - report.applied;
   if (report.commits) core.DelayCommitNotices(context_.tenancy->is_crowded());
   if (!report.leads) report.bytes += any_member_.write_bytes();  // a leader counts them as proposals
   if (!core.is_voter() && core.committed_voters() == nullptr) {

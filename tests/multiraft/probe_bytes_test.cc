@@ -120,7 +120,6 @@ TEST_CASE("A host's probes keep their bytes and their kinds", "[multiraft][probe
                     .vitals = {.condition = Condition::kSick,
                                .oldest_write = absl::Milliseconds(3),
                                .oldest_work = absl::Milliseconds(4),
-                               .backlog = absl::Milliseconds(8),
                                .is_overloaded = true,
                                .lacks_disk = true},
                     .link_wait = absl::Milliseconds(5),
@@ -128,7 +127,7 @@ TEST_CASE("A host's probes keep their bytes and their kinds", "[multiraft][probe
                     .rate_elsewhere = 7};
   CheckProbe(WrapPulse(kProber, NodeId(2), kProbed.incarnation, pulse), ProbeKind::kPulse,
              "6001720208029a014e10001a0b08ffffffffffffffffff012000280032390101000000000000000200000000000000010203"
-             "00000004000000050000000600000000000000070000000000000000000000080000000101");
+             "00000004000000050000000600000000000000070000000000000000000000000000000101");
 }
 
 }  // namespace

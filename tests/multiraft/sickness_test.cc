@@ -47,16 +47,6 @@ TEST_CASE("M-171: a slow host is sick only beside two faster ones", "[multiraft]
   CHECK(host.Live(1) == Condition::kSick);
 }
 
-TEST_CASE("M-170: a pulse of release 0.5 reports no backlog", "[multiraft][sick]") {
-  Message message = WrapPulse({}, NodeId(1), IncarnationId(), {.number = 7, .vitals = {.backlog = absl::Seconds(1)}});
-  CHECK(PulseIn(message).value_or(Pulse()).vitals.backlog == absl::Seconds(1));
-  Bytes& bytes = std::get<ProbeResponse>(message.body).repair;
-  bytes = Bytes::FromString(std::string(bytes.view().substr(0, 51)));
-  const Pulse old = PulseIn(message).value_or(Pulse());
-  CHECK(old.number == 7);
-  CHECK(old.vitals.backlog == absl::ZeroDuration());
-}
-
 TEST_CASE("M-171: a sick host withdraws once, and only if it can't hand over", "[multiraft][sick]") {
   Patient host;
   host.waits.write = absl::Seconds(3);

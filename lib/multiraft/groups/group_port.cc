@@ -111,7 +111,6 @@ void GroupPort::Stop() {
     if (last.leads) --ports_.leaders;
     if (last.commits) --ports_.committing;
     if (last.applies) --ports_.applying;
-    ports_.unapplied -= last.unapplied;
     if (last.seeks_leader) --ports_.leaderless;
     for (const Peer& peer : peers) {
       if (peer.id > kNoNode) ReplicaOn(peer.id);
@@ -288,9 +287,6 @@ void GroupPort::Update(const Report& report) {
   if (report.leads != before.leads) ports_.leaders += report.leads ? 1 : -1;
   if (report.commits != before.commits) ports_.committing += report.commits ? 1 : -1;
   if (report.applies != before.applies) ports_.applying += report.applies ? 1 : -1;
-  if (report.unapplied != before.unapplied) ports_.unapplied += report.unapplied - before.unapplied;
-  if (const int64_t applied = std::min(report.applied - before.applied, before.unapplied); applied > 0)
-    ports_.applied += applied;
   if (report.seeks_leader != before.seeks_leader) ports_.leaderless += report.seeks_leader ? 1 : -1;
   if (report.removed && !before.removed) ports_.on_removed(group_, identity_.self.directory, report.displaced);
 }

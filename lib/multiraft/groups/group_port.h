@@ -59,8 +59,6 @@ class Ports {
   std::atomic<int64_t> leaders{0};
   std::atomic<int64_t> committing{0};
   std::atomic<int64_t> applying{0};
-  std::atomic<int64_t> unapplied{0};  // records
-  std::atomic<int64_t> applied{0};    // of those, since the last heartbeat
   std::atomic<int64_t> leaderless{0};
   std::atomic<bool> draining{false};
   std::atomic<bool> yields{false};  // it is draining or sick, and another host could lead

@@ -18,7 +18,6 @@ Vitals Checkup::Beat(int64_t upkeep_beats) {
   sickness_.Beat({.write = write_wait_.beats() * beat_, .task = task_wait, .last_write = last_write_beats_ * beat_},
                  peers, [this] { return LeadsReplaceably(); });
   Vitals vitals = sickness_.vitals();
-  vitals.backlog = backlog_.Beat(parts_.ports->unapplied, parts_.ports->applied.exchange(0), apply_wait_.beats() > 0);
   vitals.is_overloaded = parts_.ports->budget->window().TakeOverload();
   vitals.lacks_disk = parts_.ports->budget->LacksDisk();
   parts_.ports->budget->NotePeers(peers);

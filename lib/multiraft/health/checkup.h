@@ -19,7 +19,6 @@
 #include "multiraft/health/sickness.h"
 #include "multiraft/links/host_links.h"
 #include "multiraft/log/shared_log.h"
-#include "multiraft/overload/backlog.h"
 
 namespace quorate::multiraft {
 
@@ -57,7 +56,6 @@ class Checkup {
   const absl::Duration beat_ = parts_.links->beat_period();
   Sickness sickness_{beat_, parts_.host_timeout};
   Congestion congestion_{beat_, sickness_.unit()};
-  BacklogMeter backlog_{beat_};
   WaitMeter write_wait_;
   uint64_t timed_write_ = 0;
   int64_t last_write_beats_ = 0;

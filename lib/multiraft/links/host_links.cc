@@ -331,7 +331,7 @@ std::vector<Witness> HostLinks::Witnesses() const {
     if (link.session == kDown || pulse.number == 0) continue;
     const absl::Duration out = WaitOn(link);
     witnesses.push_back({{pulse.vitals.condition, link.oldest_write.peak(), link.oldest_work.peak(),
-                          pulse.vitals.backlog, pulse.vitals.is_overloaded, pulse.vitals.lacks_disk},
+                          pulse.vitals.is_overloaded, pulse.vitals.lacks_disk},
                          std::max(out, pulse.link_wait),
                          out >= pulse.link_wait ? pulse.arrival_rate : link.arrivals.rate(),
                          pulse.rate_elsewhere,

@@ -30,8 +30,7 @@ Message WrapPulse(const TransportIdentity& from, NodeId to, IncarnationId proces
   }
   AppendLittleEndian(pulse.arrival_rate, &bytes);
   AppendLittleEndian(pulse.rate_elsewhere, &bytes);
-  AppendAge(absl::ZeroDuration(), &bytes);  // only release 0.5 uses this field
-  AppendAge(pulse.vitals.backlog, &bytes);
+  AppendLittleEndian(uint64_t{0}, &bytes);  // unused
   AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.is_overloaded), &bytes);
   AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.lacks_disk), &bytes);
   return {.cluster_id = from.cluster_id,
@@ -57,12 +56,10 @@ std::optional<Pulse> PulseIn(const Message& message) {
   }
   pulse.arrival_rate = in.Take<uint64_t>();
   pulse.rate_elsewhere = in.Take<uint64_t>();
-  if (!in.ok()) return std::nullopt;
-  // The fields that an older release doesn't send are read as 0.
-  in.Take<uint32_t>();
-  pulse.vitals.backlog = absl::Milliseconds(in.Take<uint32_t>());
+  in.Take<uint64_t>();  // unused
   pulse.vitals.is_overloaded = in.Take<uint8_t>() != 0;
   pulse.vitals.lacks_disk = in.Take<uint8_t>() != 0;
+  if (!in.ok()) return std::nullopt;
   return pulse;
 }
 

@@ -32,7 +32,6 @@ struct Vitals {
   Condition condition = Condition::kWell;
   absl::Duration oldest_write = {};
   absl::Duration oldest_work = {};  // of writes, tasks, and the bundles on most of its links
-  absl::Duration backlog = {};      // as in overload/backlog.h
   bool is_overloaded = false;       // one of its leaders is
   bool lacks_disk = false;          // so that it takes no records at all
   [[nodiscard]] bool is_sick() const { return condition >= Condition::kSick; }

@@ -42,8 +42,6 @@ class Tenancy {
     bool seeks_leader = false;
     bool commits = false;  // it leads, and has uncommitted records
     bool applies = false;  // committed records wait for its state machine
-    Offset applied = {};
-    int64_t unapplied = 0;  // committed records; 0 while the state machine loads or is stuck
   };
   // The right to read data for a peer. It ends with its last copy.
   using Turn = std::shared_ptr<void>;
