@@ -111,7 +111,7 @@ struct PeerHostStatus {
   bool draining = false;  // or its disk is full
   uint32_t leaders = 0;
   int16_t known_level = 0;  // the highest that its release knows; 0: it hasn't connected yet
-  // As its heartbeats say; release 0.4 says none of them.
+  // As its heartbeats say.
   bool sick = false;
   bool recovering = false;  // it was sick or had a congested link lately, so the balancer gives it no leaders yet
   absl::Duration oldest_work = {};

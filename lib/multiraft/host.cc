@@ -379,12 +379,9 @@ bool Host::OnEnvelope(const Envelope& envelope, absl::string_view contents) {
   if (envelope.kind != EnvelopeKind::kMessage) return true;
   absl::StatusOr<Message> message = UnpackMessage(envelope, contents);
   if (!message.ok()) return false;
-  // A host of release 0.4 doesn't hear that this one is full. Any other only sends what it had queued by then.
+  // A peer hears that this host is full, and only sends what it had queued by then.
   const auto* push = std::get_if<FetchResponse>(&message->body);
-  if (push != nullptr && !push->batches.empty() && log_.backlog() > options_.memory_bytes / 2 &&
-      (log_.backlog() > options_.memory_bytes || !links_.HeedsPulses(envelope.sender.self.id))) {
-    return false;
-  }
+  if (push != nullptr && !push->batches.empty() && log_.backlog() > options_.memory_bytes) return false;
   port != nullptr ? port->Receive(envelope, *std::move(message)) : AnswerForAbsent(envelope, *message);
   return true;
 }

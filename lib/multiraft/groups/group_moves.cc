@@ -68,8 +68,7 @@ bool GroupMoves::Serves(const Move& move, const QuorumDescription& group, const 
   if (ports_.links->SessionWith(host) == HostLinks::kDown || std::ranges::count(move.behind, replica.key) > 0)
     return false;
   const auto found = move.answers.find(host);
-  // A host of release 0.4 neither answers nor sends pulses.
-  if (found == move.answers.end()) return !ports_.links->HeedsPulses(host) && replica.log_end >= move.goal;
+  if (found == move.answers.end()) return false;
   const Answer& answer = found->second;
   return replica.key.Matches(answer.replica) && !answer.replica.directory.is_zero() &&
          answer.applied_end >= move.goal && clock_->Now() - answer.at <= kMoveAnswerLife;

@@ -340,12 +340,6 @@ std::vector<Witness> HostLinks::Witnesses() const {
   return witnesses;
 }
 
-bool HostLinks::HeedsPulses(NodeId host) const {
-  const MutexLock lock(mutex_);
-  const auto link = links_.find(host);
-  return link != links_.end() && link->second.pulse.number > 0;
-}
-
 // ---- Room ----
 
 // A link that is down has room, so that nothing waits for it.

@@ -80,7 +80,6 @@ class HostLinks final : private PeerHandler {
   [[nodiscard]] Room RoomAt(NodeId host) const;
   // The oldest push has waited for room for so many heartbeats.
   void NoteHeld(NodeId host, int64_t beats);
-  [[nodiscard]] bool HeedsPulses(NodeId host) const;
   // A host whose id a second process claims, or kNoNode.
   [[nodiscard]] NodeId FindDuplicate() const;
 

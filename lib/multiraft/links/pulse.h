@@ -3,8 +3,7 @@
 // The heartbeat that says how a host's work goes (M-170; docs/internals/formats/shared-log.md).
 //
 // Bundles are requests, so they fill the connection that their sender has opened. A pulse is a response. It takes the
-// other connection, where nothing else flows in its direction, and is read by a thread that reads no bundle. Release
-// 0.4 ignores pulses, and sends none.
+// other connection, where nothing else flows in its direction, and is read by a thread that reads no bundle.
 //
 // Pure functions. Parsing is safe on any bytes.
 #ifndef QUORATE_MULTIRAFT_LINKS_PULSE_H_
