@@ -137,16 +137,14 @@ absl::Status CheckEpochEnds(const EpochEnds& log, int64_t epoch_end) {
 }
 
 HostedShard::HostedShard(std::shared_ptr<ShardContext> context, PartitionId id, std::shared_ptr<const ShardTopic> topic,
-                         BrokerEpoch broker_epoch, const PartitionInfo& info, std::shared_ptr<LogMemory> memory,
-                         const BrokerInfo* leader)
+                         BrokerEpoch broker_epoch, const PartitionInfo& info, std::shared_ptr<LogMemory> memory)
     : context_(std::move(context)),
       id_(id),
       topic_(std::move(topic)),
       broker_epoch_(broker_epoch),
       token_(info.leader_epoch),
       leader_(info.leader),
-      memory_(std::move(memory)),
-      leader_reads_committed_(metadata::GuardsShardLogs(leader)) {
+      memory_(std::move(memory)) {
   if (!is_replicated() || leader_ != context_->options.self) return;
   replica_ = std::make_unique<partition::Replica>(
       partition::ReplicaOptions{.self = leader_,
@@ -516,8 +514,7 @@ absl::StatusOr<std::string> HostedShard::Acknowledge(LogPosition end) const {
   if (status.ok() && !is_current_) status = Superseded(Outcome::kNotApplied);
   if (!status.ok()) return status;
   silent_since_ = context_->clock->Now().nanos();
-  Acknowledgement ack{id_, token_, context_->options.self, broker_epoch_, end, memory_->Acknowledge(end)};
-  if (!leader_reads_committed_) ack.committed.reset();
+  const Acknowledgement ack{id_, token_, context_->options.self, broker_epoch_, end, memory_->Acknowledge(end)};
   return ack.Encode();
 }
 

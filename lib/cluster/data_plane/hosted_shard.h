@@ -43,10 +43,9 @@ absl::Status CheckEpochEnds(const EpochEnds& log, int64_t epoch_end);
 
 class HostedShard final : public Shard, public broker::IsrSource, public std::enable_shared_from_this<HostedShard> {
  public:
-  // `memory` is null for an ownership topic, and `leader` if that broker isn't registered.
+  // `memory` is null for an ownership topic.
   HostedShard(std::shared_ptr<ShardContext> context, PartitionId id, std::shared_ptr<const ShardTopic> topic,
-              BrokerEpoch broker_epoch, const PartitionInfo& info, std::shared_ptr<LogMemory> memory,
-              const BrokerInfo* leader);
+              BrokerEpoch broker_epoch, const PartitionInfo& info, std::shared_ptr<LogMemory> memory);
 
   // ---- For the table ----
   // The metadata of the shard's own leader epoch.
@@ -140,7 +139,6 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   const int32_t token_;
   const NodeId leader_;
   const std::shared_ptr<LogMemory> memory_;
-  const bool leader_reads_committed_;
 
   std::atomic<bool> is_current_{true};  // changes under mutex_
   std::atomic<int64_t> lease_nanos_{0};

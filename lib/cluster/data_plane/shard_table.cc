@@ -673,8 +673,7 @@ bool ShardTable::OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& m
 void ShardTable::BeginShard(const PartitionId& id, Entry& entry, const PartitionInfo& info) {
   if (info.leader == parts_.options.self && !GuardAcquisition(*context_, *image_, epoch_, id, info.leader_epoch))
     return;
-  const auto shard = entry.shard = std::make_shared<HostedShard>(context_, id, entry.topic, epoch_, info, entry.memory,
-                                                                 image_->FindBroker(info.leader));
+  const auto shard = entry.shard = std::make_shared<HostedShard>(context_, id, entry.topic, epoch_, info, entry.memory);
   entry.hands_over = false;
   if (shard->leads()) entry.led_term = shard->token();
   ++(shard->leads() ? led_ : followed_);
