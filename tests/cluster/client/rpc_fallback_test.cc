@@ -107,18 +107,15 @@ TEST_CASE("A change waits until it is its turn, and is repeated through a change
   }
 }
 
-TEST_CASE("Names of topics are asked for in pages, and at once where a server of an older release knows none") {
+TEST_CASE("Names of topics are asked for in pages") {
   metadata::ImageBuilder builder(MetadataImage::Empty());
   for (uint64_t t = 0; t < 5000; ++t) {
     const std::string name = std::to_string(100'000 + t) + std::string(230, 'n');
     REQUIRE(builder.Replay(metadata::TopicRecord{TopicId(Uuid(7, t)), name}).ok());
   }
   const MetadataImagePtr image = std::move(builder).Build({Offset(1), Epoch(1)}).image;
-  const bool is_old = GENERATE(false, true);
   requests::ListTopicsCall next{.in_pages = true};
   Client client([&](const std::string&, int number) -> Answer {
-    if (is_old && number == 0) return Refusal(Reason::kInvalidArgument);
-    if (is_old) return requests::EncodeTopicNames(*image, {}, true);
     std::string page = requests::EncodeTopicNames(*image, next, number == 0);
     next.after = requests::DecodeTopicNames(page)->continue_after;
     return page;

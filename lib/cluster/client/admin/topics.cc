@@ -151,8 +151,6 @@ Results<TopicDescription> DescribeQuorateTopics(ClusterClient& cluster, Deadline
     absl::StatusOr<requests::TopicsPage> page =
         Decoded(FetchPage(cluster, requests::kDescribeTopics, requests::EncodeDescribeTopics(call), deadline),
                 &requests::DecodeTopics);
-    // An older server refuses `with_elr`, which requests the eligible leader replicas. Retry without that flag.
-    if (ReasonOf(page.status()) == Reason::kInvalidArgument && std::exchange(call.with_elr, false)) continue;
     if (!page.ok()) return page.status();
     std::move(page->topics.begin(), page->topics.end(), std::back_inserter(all));
     if (page->continue_after.empty()) return all;
@@ -312,13 +310,7 @@ absl::StatusOr<TopicList> ListTopics(ClusterClient& cluster) {
     absl::StatusOr<requests::TopicNamesPage> page =
         Decoded(FetchPage(cluster, requests::kListTopics, requests::EncodeListTopics(call), deadline),
                 &requests::DecodeTopicNames);
-    if (!page.ok()) {
-      // An older server refuses pagination. Start over, and request all names at once.
-      if (!call.in_pages || ReasonOf(page.status()) != Reason::kInvalidArgument) return page.status();
-      call = {};
-      all = {};
-      continue;
-    }
+    if (!page.ok()) return page.status();
     std::move(page->names.begin(), page->names.end(), std::back_inserter(all.names));
     all.stale |= page->stale;
     if (page->continue_after.empty()) return all;
