@@ -92,11 +92,8 @@ void Lag::Receive(const SideMessage& message) {
   if (message.bytes.empty()) return SendNote(message.from.replica.id);
   ByteReader in(message.bytes);
   Note note{.applied = Offset(in.Take<int64_t>()), .at = context_.Now()};
-  note.reached = note.applied;
-  if (in.ok() && !in.AtEnd()) {  // release 1.0 sends no more
-    note.reached = Offset(in.Take<int64_t>());
-    note.busy_share = in.Take<uint8_t>() / 100.0;
-  }
+  note.reached = Offset(in.Take<int64_t>());
+  note.busy_share = in.Take<uint8_t>() / 100.0;
   if (!in.ok() || note.reached < Offset(0) || note.reached > context_.core->log_end().end) return;
   if (context_.core->role() != ReplicaRole::kLeader || context_.core->epoch() != epoch_) return;
   if (const Note* const last = NoteOf(message.from.replica)) note.lag_before = LagAt(note.at, last->reached);
@@ -206,8 +203,8 @@ std::optional<bool> Lag::HasSpareTime(const ReplicaKey& voter) {
     }
   }
   const Note* const note = NoteOf(voter);
-  if (note == nullptr || !note->busy_share.has_value() || now - note->at > kCaughtUpLag) return std::nullopt;
-  return *note->busy_share < kSpareShare;
+  if (note == nullptr || now - note->at > kCaughtUpLag) return std::nullopt;
+  return note->busy_share < kSpareShare;
 }
 
 }  // namespace quorate::quorum

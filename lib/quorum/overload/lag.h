@@ -36,7 +36,7 @@ class Lag {
   [[nodiscard]] std::vector<ReplicaKey> Behind() const;
   // Whether the replica has said lately, and not before `since`, that it has applied the log up to `end`.
   [[nodiscard]] bool HasApplied(const ReplicaKey& replica, Offset end, Instant since) const;
-  // The busy followers that haven't said so of any offset: they load, replay or hang, or run release 0.5.
+  // The busy followers that haven't said so of any offset: they load, replay or hang.
   [[nodiscard]] std::vector<ReplicaKey> Loading() const;
 
   // For a while, this node's lag is paid down like a voter's.
@@ -54,7 +54,7 @@ class Lag {
   struct Note {
     Offset applied = kNoOffset;  // kNoOffset until the sender has the state
     Offset reached = kNoOffset;  // as in CommitFeed
-    std::optional<double> busy_share = {};
+    double busy_share = 0;
     Instant at = {};
     absl::Duration lag_before = {};  // just before this note arrived
   };
