@@ -43,7 +43,6 @@ std::vector<ReplicaKey> HostRoll::Ask(Instant now, Wish wish) {
   for (const PeerHostStatus& peer : peers) AppendLittleEndian<int32_t>(peer.id.value(), &question);
   std::vector<ReplicaKey> asked;
   for (const PeerHostStatus& peer : peers) {
-    if (peer.known_level < kRollCallLevel) continue;
     Send(peer.id, EnvelopeKind::kRollCall, parts_.process, question);
     asked.push_back({peer.id});
   }

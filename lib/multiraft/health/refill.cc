@@ -5,7 +5,6 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "base/roll.h"
 
 namespace quorate::multiraft {
 namespace {
@@ -42,11 +41,6 @@ Owed Refill::OwedByPeers() {
   const MutexLock lock(mutex_);
   for (const PeerHostStatus& peer : peers) {
     if (!peer.up) continue;
-    // A host of release 0.5 can't say what it owes, so its leaders get time to find this one.
-    if (peer.known_level < kRollCallLevel) {
-      owed = std::max(owed, Owed::kUnknown);
-      continue;
-    }
     const auto answer = answers_.find(peer.id);
     owed = std::max(owed, answer == answers_.end() ? Owed::kCopies : answer->second);
   }
