@@ -191,10 +191,6 @@ void RecoveryMarks::AskPeers() {
 void RecoveryMarks::OnAnswer(NodeId node, const absl::StatusOr<std::string>& answer) {
   Peer& peer = peers_[node];
   peer.is_asked = false;
-  // An instance of release 0.5 compares nothing, and campaigns by itself. Only an active one is known to be at its
-  // address.
-  const BrokerInfo* const broker = context_.image->FindBroker(node);
-  if (absl::IsUnimplemented(answer.status()) && broker != nullptr && broker->active()) peer.ends.emplace();
   if (!answer.ok()) return;
   std::map<ClusterId, LogPosition> ends;
   ByteReader in(*answer);
