@@ -91,7 +91,6 @@ struct Call {
   TargetPtr under_way;  // where the present attempt is; null between attempts
   int attempts = 0;
   bool may_have_applied = false;
-  bool met_full_disk = false;
   absl::Status last_error;
   std::list<std::shared_ptr<Call>>::iterator place;
 
@@ -106,8 +105,6 @@ struct Try {
   CallPtr call;
   TargetPtr target;
   int number = 0;
-  // An older server ends the shared stream at this mark. So only the attempts after a kDiskFull carry it.
-  bool frees_space = false;
 };
 
 // What a sweep has decided with the mutex held, and does without it.
@@ -403,7 +400,6 @@ void ProposalClientImpl::Attempt(const CallPtr& call) {
     if (!closed_ && !call->done) {
       attempt.target = call->under_way = target_;
       attempt.number = ++call->attempts;
-      attempt.frees_space = call->options.frees_space && call->met_full_disk;
       if (rpc_ == nullptr && target_->link == nullptr) {
         target_->link =
             ProposalLink::Open(streams_.get(), target_->watch.server(), keeper_.Method("Stream"),
@@ -431,7 +427,7 @@ void ProposalClientImpl::AttemptByStream(const Try& attempt, absl::Duration left
   } else {
     ProposedDone done = [this, attempt](absl::StatusOr<Proposed> result) { OnResult(attempt, std::move(result)); };
     taken = link->Propose(call->records, service::WireMillis(left), call->options.expected_epoch, call->id, &done, {},
-                          attempt.frees_space, call->host_version);
+                          call->options.frees_space, call->host_version);
   }
   if (!taken) {
     OnResult<Proposed>(attempt, MakeError(Reason::kUnreachable, Outcome::kNotApplied,
@@ -455,7 +451,7 @@ void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration l
   proposal.expected_epoch = call->options.expected_epoch;
   proposal.proposal_id = call->id;
   proposal.host_version = call->host_version;
-  proposal.frees_space = attempt.frees_space;
+  proposal.frees_space = attempt.call->options.frees_space;
   rpc_->Call(target, keeper_.Method("Propose"),
              service::EncodePropose(proposal, call->records, !options_.forwarding, keeper_.history()),
              left + kUnaryGrace, [this, attempt](absl::StatusOr<std::string> reply) {
@@ -491,7 +487,6 @@ void ProposalClientImpl::EndAttempt(Call* call, const absl::Status& status) {
   call->under_way = nullptr;
   // A success counts too, because Close or the deadline may still answer the call first.
   call->may_have_applied |= (status.ok() || OutcomeOf(status) == Outcome::kUnknown) && !call->is_read;
-  call->met_full_disk |= ReasonOf(status) == Reason::kDiskFull;
   call->last_error = status;
 }
 
@@ -507,9 +502,6 @@ bool ProposalClientImpl::MayRepeat(const Call& call, const absl::Status& error) 
 
 void ProposalClientImpl::OnFailure(const Try& attempt, const absl::Status& error) {
   const CallPtr& call = attempt.call;
-  const bool lacked_mark = ReasonOf(error) == Reason::kDiskFull && OutcomeOf(error) == Outcome::kNotApplied &&
-                           call->options.frees_space && !attempt.frees_space;
-  if (lacked_mark) return executor_->Post([this, call] { Attempt(call); });
   if (!MayRepeat(*call, error)) return Fail(call, error);
   if (gate_.Enter()) {
     keeper_.OnFailure(attempt.target->watch.server(), error);
