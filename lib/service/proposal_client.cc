@@ -576,10 +576,6 @@ void ProposalClientImpl::Finish(const CallPtr& call, absl::StatusOr<Proposed> re
   // The next attempt belongs to another call, in the next session.
   if (ReasonOf(result.status()) == Reason::kSessionExpired && OutcomeOf(result.status()) == Outcome::kNotApplied)
     retries_.fetch_add(1, std::memory_order_relaxed);
-  if (call->id->opens_session() && ReasonOf(result.status()) == Reason::kInvalidArgument) {
-    result = MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                       "the server has no client sessions: exactly_once needs quorate 0.3 or later");
-  }
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     session_.OnResult(options_.clock->Now(), call->ticket, std::move(result));

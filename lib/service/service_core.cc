@@ -242,26 +242,7 @@ void ServiceCore::Submit(Submission submission, ProposedDone done) {
     return;
   }
   tally.proposals.fetch_add(submission.proposals, std::memory_order_relaxed);
-  if (other.has_value() && submission.proposal_id.has_value() && submission.proposal_id->opens_session()) {
-    return OpenSessionAtLeader(*id, std::move(submission), std::string(proposer), *other);
-  }
   other.has_value() ? Forward(*id, std::move(submission), proposer, *other) : ProposeHere(*id, std::move(submission));
-}
-
-// A leader of an earlier release would end the stream that all forwarded proposals share. This node knows its leader's
-// release, so it gets the first say.
-void ServiceCore::OpenSessionAtLeader(uint64_t id, Submission submission, std::string proposer,
-                                      const Leadership& leadership) {
-  if (!gate_.Enter()) return Finish(id, ShuttingDown(Outcome::kNotApplied));
-  Proposal proposal{.records = submission.records, .timeout = submission.timeout, .id = submission.proposal_id};
-  options_.node->Propose(std::move(proposal),
-                         [self = shared_from_this(), id, submission = std::move(submission),
-                          proposer = std::move(proposer), leadership](absl::StatusOr<Proposed> result) mutable {
-                           if (ReasonOf(result.status()) != Reason::kNotLeader)
-                             return self->Finish(id, std::move(result));
-                           self->Forward(id, std::move(submission), proposer, leadership);
-                         });
-  gate_.Leave();
 }
 
 void ServiceCore::ProposeHere(uint64_t id, Submission submission) {

@@ -120,7 +120,6 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   absl::Status CheckHistory(uint64_t meant);
 
   void ProposeHere(uint64_t id, Submission submission);
-  void OpenSessionAtLeader(uint64_t id, Submission submission, std::string proposer, const Leadership& leadership);
   void Forward(uint64_t id, Submission submission, absl::string_view proposer, const Leadership& leadership);
   // Ends a call by its deadline whose end isn't the node's to keep: a leader that it was passed on to may hang, and so
   // may the host's state machine, which a query waits for.
