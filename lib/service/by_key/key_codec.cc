@@ -74,8 +74,7 @@ absl::StatusOr<KeyRequest> DecodeKeyRequest(absl::string_view bytes) {
   request.proposal.id = body.proposals.front().proposal_id;
   request.proposal.frees_space = body.proposals.front().frees_space;
   request.proposal.host_version = body.proposals.front().host_version;
-  const uint32_t timeout_ms = body.proposals.front().timeout_ms;
-  request.proposal.timeout = timeout_ms == 0 ? absl::InfiniteDuration() : absl::Milliseconds(timeout_ms);
+  request.proposal.timeout = absl::Milliseconds(body.proposals.front().timeout_ms);
   return request;
 }
 

@@ -33,7 +33,7 @@ struct KeyRequest {
   Uuid topic_id = {};  // kRoutes needs neither this nor the partition
   int32_t partition = 0;
   // It always has an id, which only a write uses. A query's one record is its question.
-  // The timeout is the call's remaining time. Release 0.5 sends none, which decodes as infinite, and obeys the RPC's.
+  // The timeout is the call's remaining time.
   Proposal proposal = {.id = ProposalId()};
 };
 
