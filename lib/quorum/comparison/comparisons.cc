@@ -181,15 +181,14 @@ void Comparisons::FinishScreening(Round& round) {
 Comparisons::Majority Comparisons::MajorityFor(const Round& round, NodeId node) {
   const auto& digests = round.result->digests;
   if (!digests.at(node).ok()) return Majority::kNone;
-  const std::optional<int32_t>& version = round.members.at(node).version;
+  const int32_t version = round.members.at(node).version;
   std::map<std::string, int> votes;
   int voters = 0;
   for (const auto& [id, member] : round.members) {
     if (!member.votes) continue;
     ++voters;
     const absl::StatusOr<std::string>& digest = digests.at(id);
-    if (digest.ok() && (digest == digests.at(node) || (version.has_value() && member.version == version)))
-      ++votes[*digest];
+    if (digest.ok() && (digest == digests.at(node) || member.version == version)) ++votes[*digest];
   }
   for (const auto& [digest, count] : votes) {
     if (2 * count > voters) return digest == *digests.at(node) ? Majority::kSame : Majority::kOther;
@@ -266,8 +265,8 @@ void Comparisons::ReceiveAnswer(uint64_t token, NodeId from, ByteReader* in) {
   member.has_order |= !round->marked_at.has_value();
   if (in->AtEnd()) return;
   TakenDigest taken{Offset(in->Take<int64_t>()), TakeSideResult(in)};
+  member.version = in->Take<int32_t>();
   if (in->ok()) member.taken = std::move(taken);
-  if (const auto version = in->Take<int32_t>(); in->ok()) member.version = version;
 }
 
 void Comparisons::Receive(const SideMessage& message) {

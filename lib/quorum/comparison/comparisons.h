@@ -54,14 +54,14 @@ class Comparisons {
     kDatabaseDigest = 3,
     kYouAreConfirmed = 4
   };
-  // What a majority of all voters has, compared with one member (M-160). Release 0.5 neither sends nor reads it.
+  // What a majority of all voters has, compared with one member (M-160).
   enum class Majority : uint8_t { kNone = 0, kSame = 1, kOther = 2 };
   enum class Purpose : uint8_t { kRequest, kScreening, kFollowUp };
   struct Member {
     bool has_order = false;
     std::optional<TakenDigest> taken = {};
     bool votes = false;
-    std::optional<int32_t> version = {};  // the application's; release 0.5 doesn't tell it
+    int32_t version = 0;  // the application's; it comes with `taken`
   };
   struct Round {
     Purpose purpose;
