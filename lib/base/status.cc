@@ -215,9 +215,7 @@ absl::Status MakeKafkaError(int16_t kafka_error, absl::string_view message) {
 std::optional<StatusDetail> DetailOf(const absl::Status& status) {
   const absl::optional<absl::Cord> payload = status.GetPayload(kDetailUrl);
   if (!payload.has_value()) return std::nullopt;
-  const std::string bytes(*payload);
-  // An application may pass on the payload of a process of release 1.0, which has the wire's form.
-  return !bytes.empty() && bytes.front() == kDetailVersion ? DecodeDetail(bytes) : DetailFromText(bytes);
+  return DetailFromText(std::string(*payload));
 }
 
 Outcome OutcomeOf(const absl::Status& status) {
