@@ -93,7 +93,7 @@ class RetryingIdRequest final : public WorkerIdRequest {
 
   void OnFailure(const Endpoint& from, bool is_hinted, const absl::Status& why) {
     std::string& failure = failures_[from.Address()];
-    failure = absl::IsUnimplemented(why) ? "its release knows no workers" : std::string(why.message());
+    failure = std::string(why.message());
     // One address may have moved to another cluster, so only a whole round of refusals is final.
     if (KafkaErrorOf(why) == kafka_errors::kInconsistentClusterId && ++strangers_in_a_row_ >= controllers_.size()) {
       return std::move(done_)(MakeError(Reason::kWrongCluster, Outcome::kNotApplied,

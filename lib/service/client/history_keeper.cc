@@ -50,7 +50,7 @@ absl::Status HistoryKeeper::Explain(const absl::Status& error) const {
   return MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
                    absl::StrCat("the server doesn't belong to cluster '",
                                 options_.cluster_name.empty() ? met.ToString() : options_.cluster_name,
-                                "', lacks the group, or runs a release before 0.5: ", error.message()));
+                                "', or lacks the group: ", error.message()));
 }
 
 void HistoryKeeper::Ask(const Endpoint& server, absl::Duration timeout) {
