@@ -11,7 +11,6 @@
 #include "controller/recovery.h"
 #include "metadata/log_doubt.h"
 #include "metadata/min_isr.h"
-#include "metadata/shard_feature.h"
 
 namespace quorate::controller {
 namespace {
@@ -36,7 +35,7 @@ Confirmation ConfirmationOfRemoval(const PartitionInfo& current, const Partition
   const ReplicaList& removing = current.removing_replicas;
   if (rules.kind != TopicKind::kReplicated || removing.empty()) return {};
   const NodeId next = IsAmong(removing, leader) ? isr.front() : leader;  // the replicas that stay come first
-  if (!metadata::GuardsShardLogs(rules.image->FindBroker(next))) return {};
+  if (rules.image->FindBroker(next) == nullptr) return {};
   if (!target.by_leader) return {true, next};
   const auto joins_to_stay = [&](NodeId id) { return !IsAmong(current.isr, id) && !IsAmong(removing, id); };
   if (std::ranges::any_of(isr, joins_to_stay)) return {};

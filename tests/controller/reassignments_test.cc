@@ -3,7 +3,6 @@
 #include "controller/errors.h"
 #include "metadata/hosting.h"
 #include "metadata/min_isr.h"
-#include "metadata/shard_feature.h"
 
 namespace quorate::controller {
 namespace {
@@ -48,13 +47,12 @@ struct Reassigning : Cluster {
   PartitionId id;
 };
 
-// The same for an application's log on brokers 5 and 6. Brokers 7 and 8 can host it too, and 8 runs release 0.4.
+// The same for an application's log on brokers 5 and 6. Brokers 7 and 8 can host it too.
 struct ReassigningShard : Reassigning {
   ReassigningShard() : Reassigning({1}) {
     for (const int broker : {5, 6, 7, 8}) {
       BrokerRegistrationRequest request = Registration(broker, 1);
       request.features.push_back(metadata::FeatureOf(metadata::Hosting::kApplication));
-      if (broker != 8) request.features.push_back({std::string(metadata::kAcknowledgementFeature), 0, 2});
       REQUIRE(Take(controller().RegisterBroker(request, ctx())).ok());
       REQUIRE_FALSE(Send(Beat(broker)).is_fenced);
     }
@@ -104,14 +102,6 @@ TEST_CASE("a cancellation removes an application's added replica only after a co
   c.SetIsr({5, 6, 7});
   CHECK(c.now_is().replicas == Nodes({5, 6}));
   CHECK_FALSE(metadata::IsExtended(c.now_is()));
-}
-
-TEST_CASE("a reassignment awaits no confirmation from a leader of release 0.4") {
-  ReassigningShard c;
-  REQUIRE(c.MoveTo({5, 6, 8}) == 0);
-  c.SetIsr({5, 6, 8});
-  REQUIRE(c.MoveTo({8}) == 0);
-  CHECK(c.now_is().replicas == Nodes({8}));
 }
 
 TEST_CASE("a leader that is being removed steps down once the new replica is in sync, even after a failover") {
