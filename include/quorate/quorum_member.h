@@ -59,7 +59,7 @@ struct QuorumMemberOptions {
   // under its old directory id. But a member whose initial voters are only itself founds a second quorum on an empty
   // disk.
   std::optional<DirectoryIdentity> format_if_empty = {};
-  // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. If
+  // Members talk to each other over TCP, and fall back to gRPC for members that decline it. If
   // `listener.serve_tcp` is false, they use only gRPC.
   GrpcListenerOptions listener = {};
   // Open fills in cluster_id and self from the directory. It also fills in initial_voters if you leave that list empty.
@@ -151,8 +151,8 @@ class QuorumMember {
   // Blocks while the log is recovered. If a step fails, Open closes everything that it has opened, and returns that
   // step's error.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> Open(QuorumMemberOptions options);
-  // Like Open, but without gRPC: `clients` serves only a ProposalClient, from release 1.1 on. Members that speak only
-  // gRPC can't take part: those of release 0.2, and those whose `listener.serve_tcp` is false.
+  // Like Open, but without gRPC: `clients` serves only a ProposalClient. Members whose `listener.serve_tcp` is false
+  // speak only gRPC, and so can't take part.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> OpenTcp(QuorumMemberOptions options);
   virtual ~QuorumMember() = default;  // calls Shutdown with a deadline of zero
 

@@ -64,9 +64,9 @@ struct SqliteOptions {
   int32_t views_max = 64;
   // All views are revoked when the write-ahead log has grown by so many bytes since the last moment without one.
   uint64_t view_wal_bytes_max = uint64_t{256} << 20;
-  // The second set of rules (docs/manual/sqlite.md) holds from the migration with this number on, which needs release
-  // 1.1 on all members. Give a new program 1, and a released one the number of its next migration. Those migrations say
-  // so in their logged text, as for `foreign_keys_from`.
+  // The second set of rules (docs/manual/sqlite.md) holds from the migration with this number on. Give a new program 1,
+  // and a released one the number of its next migration. Those migrations say so in their logged text, as for
+  // `foreign_keys_from`.
   int32_t rules_2_from = INT32_MAX;
   // For QuorumOptions::existing_state: the existing data have had so many of `migrations`, which then don't run. It
   // does nothing to an empty database, or to one that a member has used.
