@@ -9,7 +9,7 @@
 namespace quorate::node {
 namespace {
 
-// Gets the topics that the instance hasn't declared. Only a controller of release 0.4 assigns them.
+// Gets the topics that the instance hasn't declared. Metadata that release 0.4 wrote can assign them.
 class DecliningPlane final : public DataPlane {
  public:
   void OnAcquired(const ShardPtr& shard) override { shard->Resign().IgnoreError(); }

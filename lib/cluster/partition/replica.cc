@@ -263,8 +263,7 @@ void Replica::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::Erro
   // A leader resigns by proposing an ISR without itself, and retries until its leader epoch is over. Normally a
   // metadata update ends the epoch. But a closed replica ignores metadata updates, so check the controller's response.
   const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
-  // A controller of release 0.2 doesn't accept a resignation. Give up resigning, because the retries would block all
-  // other ISR changes.
+  // Give up a resignation that the controller calls invalid, because the retries would block all other ISR changes.
   const bool is_refused = error == wire::kInvalidRequest && leading() != nullptr;
   if ((is_over || is_refused) && resigns_from_ == proposal.leader_epoch) resigns_from_.reset();
 }

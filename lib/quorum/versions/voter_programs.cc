@@ -169,7 +169,7 @@ bool VoterPrograms::Ask() {
   AppendLittleEndian(next(), &question);
   AppendLittleEndian(compare_at_.value(), &question);
   AppendLittleEndian(program_->HashOf(next()), &question);
-  AppendLittleEndian(program_->settings().hash(), &question);  // release 1.0 reads no further than the field before
+  AppendLittleEndian(program_->settings().hash(), &question);
   bool is_open = awaits_migration;
   for (const NodeId peer : others) {
     if (!Understands(peer)) continue;
@@ -188,7 +188,7 @@ void VoterPrograms::Respond(const SideMessage& question) {
   const Offset end(in.Take<int64_t>());
   const auto hash = in.Take<uint64_t>();
   if (!in.ok() || context_.stopping) return;
-  const auto settings_hash = in.Take<uint64_t>();  // 0 from release 1.0
+  const auto settings_hash = in.Take<uint64_t>();
   Stance stance = Stance::kLacks;
   if (program_ != nullptr && migration <= program_->migrations()) {
     stance = program_->HashOf(migration) == hash ? Stance::kHas : Stance::kDiffers;

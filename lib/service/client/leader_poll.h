@@ -3,7 +3,7 @@
 // Asks proposal services who leads, and remembers each one's last response. The questions use connections of their own,
 // so they don't queue behind proposals. Each server has at most one open question.
 //
-// A server before release 0.5 lacks the method. Its refusal names no leader, but still shows that it lives.
+// A refusal names no leader, but still shows that the server lives.
 //
 // Thread-safe, except that Ask and Close must not overlap.
 #ifndef QUORATE_SERVICE_CLIENT_LEADER_POLL_H_

@@ -295,7 +295,7 @@ TEST_CASE("a follower that fetches below the high watermark leaves the ISR at on
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2});
 }
 
-TEST_CASE("a leader keeps changing its ISR after a controller of release 0.2 refuses its resignation", "[stalls]") {
+TEST_CASE("a leader keeps changing its ISR after the controller refuses its resignation", "[stalls]") {
   LeaderOfThree leader;
   leader.replica.Resign(leader.now, &leader.effects);
   const IsrProposal resignation = leader.replica.ProposeIsr(leader.now, &leader.effects).value();

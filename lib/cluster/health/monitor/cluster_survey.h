@@ -30,7 +30,7 @@ inline constexpr char kHistoryConflictKey[] = "quorate.history.conflict";
 inline constexpr char kHangingCallKey[] = "quorate.hanging.call";
 // The kind of a problem of the declared topics completes this key.
 inline constexpr char kDeclarationKeyPrefix[] = "quorate.declared.";
-// Adds the problems in a node's configs. Releases before 1.0 have some of them only under the keys above.
+// Adds the problems in a node's configs. The keys above count where the list lacks their kind.
 void AddConfigProblems(NodeId node, const std::map<std::string, std::string>& configs, http::ClusterFacts* facts);
 
 // Queries the unfenced brokers. Records their disks, roles and topics' sizes in `facts`, and whether each broker

@@ -174,7 +174,7 @@ std::optional<Endpoint> Monitor::http_endpoint() const {
 // ---- Reports to others ----
 
 void Monitor::AddOwnConfigs(config::Values* configs) const {
-  // Earlier releases have published these keys beside the list.
+  // Release 1.1 reads these keys beside the list.
   const NodeStatus status = sources_.node->status();
   if (!status.quorum_problem.empty()) configs->emplace(kQuorumProblemKey, status.quorum_problem);
   if (!status.history_conflict.empty()) configs->emplace(kHistoryConflictKey, status.history_conflict);

@@ -18,7 +18,7 @@
 namespace quorate::node {
 namespace {
 
-// The request is the cluster's id. Releases before 0.5 refuse the method, and so report nothing.
+// The request is the cluster's id.
 constexpr char kDescribeProblems[] = "/quorate.v1.Controller/DescribeProblems";
 constexpr absl::Duration kControllerAnswerMax = absl::Seconds(1);
 
