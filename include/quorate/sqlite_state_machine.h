@@ -43,7 +43,8 @@ struct SqliteOptions {
   // Each member needs its own. The database is the file "database.sqlite" in it, whose tables "quorate_note" and
   // "quorate_migrations" are the library's.
   std::string directory = {};
-  // Only for a program that had no migrations at first: what it passed to the other constructor, unchanged.
+  // Only for a program that had no migrations at first. It runs once, in a database without tables, and must insert no
+  // rows. Open refuses an edited one.
   std::string schema = {};
   // Each has any number of statements, and runs as one transaction. Add to the end, and edit only one that has failed.
   std::vector<std::string> migrations = {};
@@ -63,9 +64,9 @@ struct SqliteOptions {
   int32_t views_max = 64;
   // All views are revoked when the write-ahead log has grown by so many bytes since the last moment without one.
   uint64_t view_wal_bytes_max = uint64_t{256} << 20;
-  // The second set of rules (docs/manual/sqlite.md) holds from the migration with this number on, which needs release
-  // 1.1 on all members. Give a new program 1, and a released one the number of its next migration. Those migrations say
-  // so in their logged text, as for `foreign_keys_from`.
+  // The second set of rules (docs/manual/sqlite.md) holds from the migration with this number on. Give a new program 1,
+  // and a released one the number of its next migration. Those migrations say so in their logged text, as for
+  // `foreign_keys_from`.
   int32_t rules_2_from = INT32_MAX;
   // For QuorumOptions::existing_state: the existing data have had so many of `migrations`, which then don't run. It
   // does nothing to an empty database, or to one that a member has used.
@@ -74,14 +75,7 @@ struct SqliteOptions {
 
 class SqliteStateMachine : public DiskStateMachine {
  public:
-  using Rows = std::vector<std::vector<std::string>>;
-
   explicit SqliteStateMachine(SqliteOptions options);
-  // A program without migrations, and so without their rules. `schema` runs once, in a database without tables, and
-  // must insert no rows. Open refuses an edited one.
-  template <typename = void>  // or gcc 12 finds {.directory = …} ambiguous
-  explicit SqliteStateMachine(const std::string& directory, std::string schema = {})
-      : SqliteStateMachine(SqliteOptions{.directory = directory, .schema = std::move(schema)}) {}
   ~SqliteStateMachine() override;
 
   // Runs one statement, with a parameter for each "?". Outside of ApplyRecord, a statement that writes fails, and
@@ -92,8 +86,6 @@ class SqliteStateMachine : public DiskStateMachine {
   //   Internal            The machine has failed. The member halts, whatever ApplyRecord returns.
   // Elsewhere, a violated constraint is FailedPrecondition, and undoes only its statement.
   absl::StatusOr<SqlRows> RunSql(const std::string& statement, absl::Span<const SqlValue> parameters = {});
-  // As RunSql, but all values are text, and NULL is returned as an empty string. SQLite sorts text after all numbers.
-  absl::StatusOr<Rows> Execute(const std::string& statement, absl::Span<const absl::string_view> parameters = {});
   // Runs any number of statements that somebody else has written, and returns all their rows, up to 64 MiB. Each
   // mistake in them is FailedPrecondition, and rolls the record back. Outside of ApplyRecord, they may only read. The
   // program needs a migration, which may be empty.

@@ -331,19 +331,13 @@ std::vector<Witness> HostLinks::Witnesses() const {
     if (link.session == kDown || pulse.number == 0) continue;
     const absl::Duration out = WaitOn(link);
     witnesses.push_back({{pulse.vitals.condition, link.oldest_write.peak(), link.oldest_work.peak(),
-                          pulse.vitals.backlog, pulse.vitals.is_overloaded, pulse.vitals.lacks_disk},
+                          pulse.vitals.is_overloaded, pulse.vitals.lacks_disk},
                          std::max(out, pulse.link_wait),
                          out >= pulse.link_wait ? pulse.arrival_rate : link.arrivals.rate(),
                          pulse.rate_elsewhere,
                          host});
   }
   return witnesses;
-}
-
-bool HostLinks::HeedsPulses(NodeId host) const {
-  const MutexLock lock(mutex_);
-  const auto link = links_.find(host);
-  return link != links_.end() && link->second.pulse.number > 0;
 }
 
 // ---- Room ----
