@@ -35,11 +35,11 @@ class Orders final : public SqliteStateMachine {
 
   Answer Query(absl::string_view question) {
     if (question == "schema") return absl::StrCat(applied_migrations());
-    const absl::StatusOr<Rows> rows =
-        Execute("SELECT coalesce(word, 'NONE') FROM orders LEFT JOIN items ON id = of_order");
+    const absl::StatusOr<SqlRows> rows =
+        RunSql("SELECT coalesce(word, 'NONE') FROM orders LEFT JOIN items ON id = of_order");
     if (!rows.ok()) return rows.status();
     std::string words;
-    for (const std::vector<std::string>& row : *rows) AppendFirstWord(row.front(), &words);
+    for (const SqlRow& row : *rows) AppendFirstWord(row.front().text(), &words);
     return words;
   }
 
@@ -58,8 +58,8 @@ class Orders final : public SqliteStateMachine {
     if (Strike("forgets") != 0) return absl::OkStatus();
     const bool keeps_rush = is_rush && applied_migrations() >= 2;
     const absl::Status placed =
-        Execute(keeps_rush ? "INSERT INTO orders (rush) VALUES (1)" : "INSERT INTO orders DEFAULT VALUES").status();
-    return placed.ok() ? Execute("INSERT INTO items VALUES (last_insert_rowid(), ?)", {word}).status() : placed;
+        RunSql(keeps_rush ? "INSERT INTO orders (rush) VALUES (1)" : "INSERT INTO orders DEFAULT VALUES").status();
+    return placed.ok() ? RunSql("INSERT INTO items VALUES (last_insert_rowid(), ?)", {word}).status() : placed;
   }
 
   const int release_;

@@ -11,13 +11,14 @@ namespace {
 class SqlLedger final : public SqliteStateMachine {
  public:
   explicit SqlLedger(const std::string& database)
-      : SqliteStateMachine(database, "CREATE TABLE small (record); CREATE TABLE large (record)") {}
+      : SqliteStateMachine(
+            {.directory = database, .schema = "CREATE TABLE small (record); CREATE TABLE large (record)"}) {}
 
   absl::StatusOr<std::string> Query(absl::string_view) {
-    const absl::StatusOr<Rows> rows = Execute("SELECT record FROM small UNION ALL SELECT record FROM large");
+    const absl::StatusOr<SqlRows> rows = RunSql("SELECT record FROM small UNION ALL SELECT record FROM large");
     if (!rows.ok()) return rows.status();
     std::string words;
-    for (const std::vector<std::string>& row : *rows) AppendFirstWord(row.front(), &words);
+    for (const SqlRow& row : *rows) AppendFirstWord(row.front().text(), &words);
     return words;
   }
 
@@ -55,9 +56,9 @@ class SqlLedger final : public SqliteStateMachine {
     if (record.result != nullptr) AppendFirstWord(record.data, record.result);
     // A load's blank records share one row. The database would grow with the load's length, and so would each refill.
     if (record.data.find_first_not_of(' ') == absl::string_view::npos)
-      return Execute("REPLACE INTO large (rowid, record) VALUES (0, ?)", {record.data}).status();
+      return RunSql("REPLACE INTO large (rowid, record) VALUES (0, ?)", {record.data}).status();
     const std::string table = record.data.size() < 100 ? "small" : "large";
-    return Execute("INSERT INTO " + table + " VALUES (?)", {record.data}).status();
+    return RunSql("INSERT INTO " + table + " VALUES (?)", {record.data}).status();
   }
 };
 

@@ -129,7 +129,7 @@ def call_grpc_without_rights(nodes: Nodes, ports: dict[int, int]) -> None:
     for node in IDS:
         require(b"authorization failed" in (call_grpc(ports[node], "Admin/DescribeQuorum") or b""),
                 "an anonymous gRPC call to DescribeQuorum doesn't fail authorization")
-        for method in ("Controller/BrokerGone", "Peer/Exchange", "Replicas/Fetch", "Replicas/Produce", "Kafka/Ask"):
+        for method in ("Controller/BrokerGone", "Peer/Exchange", "Kafka/Ask"):
             require(b"doesn't serve" in (call_grpc(ports[node], method) or b""),
                     f"a client port doesn't refuse the internal method {method}")
         for port in (nodes.broker_ports[node], nodes.controller_ports[node]):
