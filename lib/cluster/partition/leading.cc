@@ -455,11 +455,11 @@ void Leading::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::Erro
   // Normally the leader keeps the proposal until the metadata shows the outcome, even after a success (K-R23). The
   // leader drops the proposal early only if the error guarantees that nothing changed.
   const bool is_refused = error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted;
-  // A controller of release 0.2 refuses a resignation with INVALID_REQUEST, which also means that nothing changed.
-  const bool is_too_new = error == wire::kInvalidRequest &&
+  // The controller may refuse a resignation with INVALID_REQUEST, which also means that nothing changed.
+  const bool is_invalid = error == wire::kInvalidRequest &&
                           std::none_of(proposal.isr.begin(), proposal.isr.end(),
                                        [this](const IsrMember& member) { return member.id == options_.self; });
-  if (!current || (!is_refused && !is_too_new)) return;
+  if (!current || (!is_refused && !is_invalid)) return;
   if (error == wire::kIneligibleReplica) ++refused_proposals_;
   proposal_.reset();
   AdvanceWatermark(now, out);
