@@ -92,12 +92,21 @@ ReplicaList WithoutProofOfNoUse(const MetadataImage& image, const LogReports& re
   return unproven;
 }
 
-// With a quorum recovery, the operator has chosen to go on from what is left.
+// Whether the best log is in a new directory, or only replicas that a reassignment is adding have records. With a
+// quorum recovery, the operator has chosen to go on from what is left.
 bool IsPartialCopy(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
-                   const PartitionInfo& partition, NodeId replica) {
-  return image.KindOf(id.topic) == TopicKind::kRecords &&
-         reports.FindReport(image, id, partition, replica)->doubt == LogDoubt::kLost &&
-         !AwaitsFirstLeader(partition, metadata::LastRecovery(image).leader_epoch);
+                   const PartitionInfo& partition, NodeId best) {
+  if (image.KindOf(id.topic) != TopicKind::kRecords ||
+      AwaitsFirstLeader(partition, metadata::LastRecovery(image).leader_epoch)) {
+    return false;
+  }
+  const auto has_been_in_sync = [&](NodeId replica) {
+    const LogReports::Report* const report = reports.FindReport(image, id, partition, replica);
+    return report != nullptr && report->log.end > 0 && report->doubt != LogDoubt::kLost &&
+           std::ranges::count(partition.adding_replicas, replica) == 0;
+  };
+  return reports.FindReport(image, id, partition, best)->doubt == LogDoubt::kLost ||
+         std::ranges::none_of(partition.replicas, has_been_in_sync);
 }
 
 // Returns why the report costs the replica its place in the ISR or the ELR, or an empty string if it doesn't.
@@ -254,8 +263,8 @@ Verdict Judge(const MetadataImage& image, const LogReports& reports, const Parti
   }
   if (log.end > 0 && mode != ElectionMode::kUnclean && IsPartialCopy(image, reports, id, partition, best)) {
     return {std::nullopt, absl::StrCat("the best log, on broker ", best.value(),
-                                       ", is an unfinished copy in a new directory; the election waits for the former "
-                                       "directories; if they are lost, run an unclean election")};
+                                       ", is an unfinished copy; the election waits for the former directories; if "
+                                       "they are lost, run an unclean election")};
   }
   return {PartitionTarget{partition.isr, ElectionMode::kRecovery, std::nullopt, kNoNode, best},
           DescribeWinner("no replica can prove that it is complete", best, log)};

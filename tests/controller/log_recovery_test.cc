@@ -434,6 +434,21 @@ TEST_CASE("an empty log wins only if every replica proves that the partition was
   CHECK(metadata::LossesOf(*c.image()).unconfirmed().Contains(c.id));
 }
 
+TEST_CASE("a copy that a reassignment hasn't finished doesn't win against its source's empty directory") {
+  ProofCluster c("1");
+  c.id = c.CreateOn("moved", {1});
+  AlterReassignmentsRequest move;
+  move.partitions.push_back({"moved", 0, GENERATE(Nodes({2}), Nodes({1, 2}))});
+  REQUIRE(c.Take(c.controller().AlterReassignments(move, c.ctx())).ok());
+  c.Stop({1});
+  c.Restart(1, false);
+  c.Report(2, {0, 10, 10});
+  CHECK(absl::StrContains(c.Report(1, {}, LogDoubt::kLost), "on broker 2, is an unfinished copy"));
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  c.Report(1, {0, 100, 100});
+  CHECK(c.At(c.id).leader == NodeId(1));
+}
+
 TEST_CASE("a reader returns to the lowest end of the lossy elections that it has missed") {
   ProofCluster c("1");
   c.id = c.CreateOn("sole", {1});
