@@ -44,7 +44,10 @@ std::optional<metadata::LossRecord> LossOfElection(const MetadataImage& before, 
     loss.is_confirmed = false;
   // Only an operator elects a broker's replica that hasn't reported, and that one may be empty.
   const ReplicaLog* const log = reports.Find(before, election.id, *partition, election.leader.value_or(kNoNode));
-  AddLogCut({*election.lossy_leader_epoch, log != nullptr ? log->end : 0}, loss.cuts);
+  const ReplicaLog winner = log != nullptr ? *log : ReplicaLog();
+  // A log from before an earlier cut has other records beyond it than those that the groups have read since.
+  const int64_t end = before.OffsetAfterLosses(election.id, winner.last_epoch, winner.end);
+  AddLogCut({*election.lossy_leader_epoch, end}, loss.cuts);
   return loss;
 }
 

@@ -489,6 +489,21 @@ TEST_CASE("an unclean election takes the best log that was reported") {
   CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
 }
 
+TEST_CASE("a reader returns to where the logs part if a second lossy election brings the first branch back") {
+  ProofCluster c("1");
+  c.id = c.CreateOn("sole", {1});
+  const auto elect = [&](int64_t end) {
+    c.Stop({1});
+    c.Restart(1, false);
+    c.Report(1, {0, end, end});
+    REQUIRE(c.At(c.id).leader == NodeId(1));
+  };
+  elect(100);
+  const int32_t second_branch = c.At(c.id).leader_epoch;
+  elect(150);
+  CHECK(c.image()->OffsetAfterLosses(c.id, second_branch, 130) == 100);
+}
+
 TEST_CASE("an operator's unclean election waits for the reports of all running replicas") {
   ProofCluster c("1");
   c.Stop({3, 2, 1});
