@@ -51,6 +51,18 @@ std::optional<metadata::LossRecord> LossOfElection(const MetadataImage& before, 
   return loss;
 }
 
+// Below the minimum, the last member of the ISR answers acks=1 alone. If it loses its log, an eligible leader replica
+// has all that is committed, so nothing is cut, but it lacks those records.
+bool GivesUpLastMember(const MetadataImage& before, const metadata::PartitionChangeRecord& change) {
+  if (!change.isr.has_value() || before.KindOf(change.id.topic) != TopicKind::kRecords) return false;
+  const std::optional<PartitionInfo> partition = before.FindPartition(change.id.topic, change.id.partition);
+  if (!partition.has_value() || partition->isr.size() != 1 || partition->elr.empty()) return false;
+  const NodeId last = partition->isr.front();
+  const auto has_last = [last](const ReplicaList& list) { return std::ranges::count(list, last) > 0; };
+  return !has_last(*change.isr) && !has_last(change.elr.value_or(partition->elr)) &&
+         has_last(change.replicas.value_or(partition->replicas));
+}
+
 }  // namespace
 
 void RecordLossyElections(const MetadataImage& before, const LogReports& reports, Draft& draft) {
@@ -58,11 +70,18 @@ void RecordLossyElections(const MetadataImage& before, const LogReports& reports
   const size_t decided = draft.size();
   for (size_t i = 0; i < decided; ++i) {
     const auto* const change = std::get_if<metadata::PartitionChangeRecord>(&draft.records()[i]);
-    if (change == nullptr || !change->lossy_leader_epoch.has_value()) continue;
-    std::optional<metadata::LossRecord> loss = LossOfElection(before, reports, *change);
-    if (!loss.has_value()) continue;
-    loss->elected_at = draft.next_offset();
-    draft.Add(*std::move(loss));
+    if (change == nullptr) continue;
+    if (change->lossy_leader_epoch.has_value()) {
+      std::optional<metadata::LossRecord> loss = LossOfElection(before, reports, *change);
+      if (!loss.has_value()) continue;
+      loss->elected_at = draft.next_offset();
+      draft.Add(*std::move(loss));
+    } else if (GivesUpLastMember(before, *change)) {
+      const metadata::LossRecord* const known = metadata::LossesOf(before).Find(change->id);
+      metadata::LossRecord loss = known != nullptr ? *known : metadata::LossRecord{change->id};
+      loss.is_confirmed = false;
+      draft.Add(std::move(loss));
+    }
   }
 }
 

@@ -16,7 +16,8 @@
 
 namespace quorate::controller {
 
-// Adds a LossRecord for each lossy election in `draft`. `before` is the image with which the decision began.
+// Adds a LossRecord for each lossy election in `draft`, and for each last member of an ISR that leaves its partition
+// to the eligible leader replicas by losing its log. `before` is the image with which the decision began.
 void RecordLossyElections(const MetadataImage& before, const LogReports& reports, Draft& draft);
 
 // A partition without an unconfirmed election is skipped. An unknown one fails the request.

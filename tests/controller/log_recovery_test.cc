@@ -504,6 +504,18 @@ TEST_CASE("a reader returns to where the logs part if a second lossy election br
   CHECK(c.image()->OffsetAfterLosses(c.id, second_branch, 130) == 100);
 }
 
+TEST_CASE("a loss is reported if the last member of the ISR returns without its log") {
+  ProofCluster c("2");
+  c.Stop({3, 2, 1});
+  REQUIRE(c.At(c.id).isr == Nodes({1}));
+  const bool has_log = GENERATE(true, false);
+  c.Restart(1, has_log);
+  c.Restart(2, true);
+  CHECK(c.At(c.id).leader == NodeId(has_log ? 1 : 2));
+  CHECK(metadata::LossesOf(*c.image()).unconfirmed().Contains(c.id) == !has_log);
+  CHECK(c.image()->OffsetAfterLosses(c.id, 0, 100) == 100);
+}
+
 TEST_CASE("an operator's unclean election waits for the reports of all running replicas") {
   ProofCluster c("1");
   c.Stop({3, 2, 1});
