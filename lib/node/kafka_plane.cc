@@ -193,13 +193,13 @@ void KafkaPlane::AddToRegistration(broker::LifecycleOptions* registration) const
 std::shared_ptr<LogReporter> KafkaPlane::MakeLogReporter(Executor* executor) {
   controller::ControllerConfig own;
   own.unclean_leader_election_enable = given_.options->unclean_leader_election;
-  auto loss_of = [lost = lost_, requests = given_.requests, own, self = given_.options->id](
+  auto loss_of = [lost = lost_, partial = partial_, requests = given_.requests, own, self = given_.options->id](
                      const PartitionId& id, const PartitionInfo& partition) {
     using enum JournalLogs::Loss;
     const MetadataImagePtr image = requests->Image();
     const bool has_place = metadata::HasClaim(partition, self);  // LogDoubts judges those
     if (!lost->Holds(*image, id, partition))
-      return !has_place && lost->IsEmptied(*image, id, partition) ? kSuspected : kNone;
+      return !has_place && (lost->IsEmptied(*image, id, partition) || partial->MayBeElsewhere(id)) ? kSuspected : kNone;
     // The controller's own unclean elections wait for this report.
     if (controller::UncleanElections(own, *image).ModeOf(id.topic) != controller::ElectionMode::kUnclean)
       return kUnaccepted;
@@ -242,7 +242,7 @@ void KafkaPlane::CheckStoredLogs() {
   is_ahead_of_metadata_ = !ahead.ok();
   if (!ahead.ok()) return Fail(std::move(ahead));
   // On a full disk the list holds until the next start, which is better than not starting.
-  partial_->Add(*given_.requests->Image(), std::bind_front(&LostReplicas::BeganEmpty, lost_)).IgnoreError();
+  partial_->Add(*given_.requests->Image(), stored, std::bind_front(&LostReplicas::BeganEmpty, lost_)).IgnoreError();
   lost_->Judge(given_.options->id, *given_.requests->Image(), stored);
   lost_metadata_->Judge(*given_.requests->Image(), stored);
 }

@@ -10,6 +10,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "metadata/log_doubt.h"
+#include "quorate/migration.h"
 #include "storage/layout.h"
 
 namespace quorate::node {
@@ -37,14 +39,25 @@ PartialCopies::PartialCopies(NodeId self, FileSystem* files, std::string metadat
     if (int32_t partition = 0; topic.ok() && absl::SimpleAtoi(words.second, &partition))
       partial_.insert({TopicId(*topic), partition});
   }
+  had_list_ = !partial_.empty();
 }
 
-absl::Status PartialCopies::Add(const MetadataImage& image, absl::FunctionRef<bool(const PartitionId&)> began_empty) {
+absl::Status PartialCopies::Add(const MetadataImage& image, const std::vector<journal::KnownPartition>& stored,
+                                absl::FunctionRef<bool(const PartitionId&)> began_empty) {
+  std::set<PartitionId> used;
+  for (const journal::KnownPartition& log : stored) {
+    if (log.end > Offset(0)) used.insert({TopicId(log.key.topic), log.key.partition});
+  }
   std::set<PartitionId> partial;
   std::string text = directories_;
   image.ForEachReplicaOf(self_, [&](const PartitionId& id, const PartitionInfo& partition) {
-    const bool is_copied = partition.replicas.size() > 1 && image.KindOf(id.topic) == TopicKind::kRecords;
-    if (!is_copied || !(began_empty(id) || Contains(id))) return true;
+    // A sole replica copies nothing, so its records are its own, or an import's.
+    if (image.KindOf(id.topic) != TopicKind::kRecords || AwaitsImport(partition) ||
+        (partition.replicas.size() == 1 && used.contains(id))) {
+      return true;
+    }
+    const bool may_be_elsewhere = had_list_ && !used.contains(id) && !metadata::HasClaim(partition, self_);
+    if (!began_empty(id) && !Contains(id) && !may_be_elsewhere) return true;
     partial.insert(id);
     absl::StrAppend(&text, id.topic.value().ToString(), " ", id.partition, "\n");
     return true;
@@ -53,6 +66,7 @@ absl::Status PartialCopies::Add(const MetadataImage& image, absl::FunctionRef<bo
   {
     const MutexLock lock(mutex_);
     partial_ = std::move(partial);
+    is_added_ = true;
   }
   // A list of other directories stays, because they may return.
   return is_empty ? absl::OkStatus() : storage::ReplaceFile(files_, metadata_path_, kPartialCopiesName, text);
@@ -87,6 +101,11 @@ void PartialCopies::OnMetadata(const MetadataImage& image, const MetadataDelta& 
 bool PartialCopies::Contains(const PartitionId& id) const {
   const MutexLock lock(mutex_);
   return partial_.contains(id);
+}
+
+bool PartialCopies::MayBeElsewhere(const PartitionId& id) const {
+  const MutexLock lock(mutex_);
+  return had_list_ && (!is_added_ || partial_.contains(id));
 }
 
 }  // namespace quorate::node

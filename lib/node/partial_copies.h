@@ -6,6 +6,9 @@
 // last right volume goes. The best of those parts would then win a lossy election, and the returning volumes would have
 // to follow it. So the broker reports such a log as lost, and the controller waits (controller/unclean_recovery.h).
 //
+// If such a volume is given up and mounted again later, the records have meanwhile gone to the right one. So after a
+// start with a list, no empty log proves that its partition was never used, not even that of a newer topic.
+//
 // The list is in the file `partial-copies` of the metadata directory, and holds only for the directories that it names.
 //
 // Thread-safe. The constructor and Add block, and so does OnMetadata when the last replica is in sync.
@@ -14,10 +17,12 @@
 
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/mutex.h"
+#include "broker/journal/journal.h"
 #include "quorate/file_system.h"
 #include "quorate/metadata.h"
 
@@ -29,19 +34,24 @@ class PartialCopies {
   PartialCopies(NodeId self, FileSystem* files, std::string metadata_path, const std::set<std::string>& directories);
 
   // Call it once, with current metadata, and before the broker forgets which replicas began empty.
-  absl::Status Add(const MetadataImage& image, absl::FunctionRef<bool(const PartitionId&)> began_empty);
+  absl::Status Add(const MetadataImage& image, const std::vector<journal::KnownPartition>& stored,
+                   absl::FunctionRef<bool(const PartitionId&)> began_empty);
   void OnRegistered(BrokerEpoch epoch);
   void OnMetadata(const MetadataImage& image, const MetadataDelta& delta);
 
   [[nodiscard]] bool Contains(const PartitionId& id) const;
+  // Meant for a replica without records and without a place. Until Add, each counts after a start with a list.
+  [[nodiscard]] bool MayBeElsewhere(const PartitionId& id) const;
 
  private:
   const NodeId self_;
   FileSystem* const files_;
   const std::string metadata_path_;
   const std::string directories_;  // the file's first line
+  bool had_list_ = false;          // only the constructor changes it
 
   mutable Mutex mutex_;
+  bool is_added_ QUORATE_GUARDED_BY(mutex_) = false;
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   std::set<PartitionId> partial_ QUORATE_GUARDED_BY(mutex_);
 };

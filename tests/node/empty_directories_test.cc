@@ -42,10 +42,14 @@ class MountedBrokers : public RecordsCluster {
       REQUIRE(Start(id).ok());
     }
     REQUIRE(Await([&] { return AllBrokersRunning(); }));
-    At(1).node->CreateTopics({{"orders", -1, -1, {brokers_, brokers_}, {}}}, /*validate_only=*/false, absl::Seconds(10),
-                             [](const auto& /*results*/) {});
-    REQUIRE(Await([&] { return Partition(1, "orders", 1).has_value(); }));
+    CreateOnAll("orders");
     Write(3);
+  }
+
+  void CreateOnAll(const std::string& topic) {
+    At(1).node->CreateTopics({{topic, -1, -1, {brokers_, brokers_}, {}}}, /*validate_only=*/false, absl::Seconds(10),
+                             [](const auto& /*results*/) {});
+    REQUIRE(Await([&] { return Partition(1, topic, 1).has_value(); }));
   }
 
   void Write(int records, const std::string& value = "v") {
@@ -101,12 +105,13 @@ class MountedBrokers : public RecordsCluster {
       executor().RunFor(absl::Seconds(10));
     }
   }
-  void MountRightVolumes() {
-    RollOut([this](int id) {
-      REQUIRE(At(id).files.Rename(At(id).options.log_dirs.front(), "/wrong").ok());
-      REQUIRE(At(id).files.Rename("/right", At(id).options.log_dirs.front()).ok());
+  void SwapVolumes(const std::string& outgoing, const std::string& incoming) {
+    RollOut([&](int id) {
+      REQUIRE(At(id).files.Rename(At(id).options.log_dirs.front(), outgoing).ok());
+      REQUIRE(At(id).files.Rename(incoming, At(id).options.log_dirs.front()).ok());
     });
   }
+  void MountRightVolumes() { SwapVolumes("/wrong", "/right"); }
   void ElectUncleanly() {
     wire::ElectLeadersRequest request;
     request.election_type = 1;
@@ -176,6 +181,25 @@ TEST_CASE("Empty directories don't lead, and the partitions return with the righ
   CHECK(cluster.IsLed(1));  // it was never used
   CHECK(cluster.CountRecords() == 3);
   CHECK(cluster.Committed() == 3);
+}
+
+TEST_CASE("The same wrong volumes don't lead when they are mounted a second time") {
+  const int replicas = GENERATE(1, 3);
+  const bool has_metadata_dirs = GENERATE(false, true);
+  CAPTURE(replicas, has_metadata_dirs);
+  MountedBrokers cluster(replicas, has_metadata_dirs);
+  cluster.MountWrongVolumes();
+  cluster.MountRightVolumes();
+  cluster.CreateOnAll("later");
+  REQUIRE(cluster.Send(*cluster.MakeProducer(1), {.topic = "later", .partition = 0, .value = "v"}).ok());
+
+  cluster.SwapVolumes("/right", "/wrong");
+  REQUIRE_FALSE(cluster.IsLed(0));
+  REQUIRE(cluster.Partition(1, "later", 0)->leader == kNoNode);
+  cluster.MountRightVolumes();
+  CHECK(cluster.CountRecords() == 3);
+  CHECK(cluster.ReadAll(*cluster.MakeConsumer(1), {"later", 0}).size() == 1);
+  CHECK(cluster.IsLed(1));
 }
 
 TEST_CASE("An empty directory doesn't lead beside an intact one, although the list of directories is gone with it") {
