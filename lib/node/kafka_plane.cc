@@ -84,7 +84,8 @@ absl::Status KafkaPlane::Open() {
   absl::StatusOr<RecordsDirectory> records =
       OpenRecords(*given_.options, given_.cluster_id, given_.metadata_directory,
                   {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage,
-                   &metrics_->journal_flush, /*allows_offline=*/true, /*guards_former_directories=*/true});
+                   &metrics_->journal_flush, /*allows_offline=*/true, /*guards_former_directories=*/true,
+                   std::bind_front(&broker::ExpiryClock::Stamp, expiry_clock_)});
   if (!records.ok()) return records.status();
   directories_ = std::move(records->directories);
   const size_t failed = failed_directories_ += records->offline;
@@ -119,6 +120,7 @@ void KafkaPlane::Start() {
   dependencies.executors = given_.executors;
   dependencies.journal = journal_.get();
   dependencies.damage = damage_;
+  dependencies.expiry_clock = expiry_clock_;
   dependencies.contact = server_->contact();
   dependencies.metrics = metrics_;
   dependencies.problems = server_->recent_problems();

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/replicas/broker_metrics.h"
+#include "broker/replicas/expiry_clock.h"
 #include "broker/replicas/log_doubts.h"
 #include "broker/replicas/replicas.h"
 #include "broker/reports/disk_report.h"
@@ -89,6 +90,7 @@ class KafkaPlane final : public RecordPlane {
   std::unique_ptr<LostMetadata> lost_metadata_;
   std::vector<std::unique_ptr<File>> locks_;  // the lock files of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;
+  const std::shared_ptr<broker::ExpiryClock> expiry_clock_ = std::make_shared<broker::ExpiryClock>();
   const std::shared_ptr<broker::BrokerMetrics> metrics_;
   std::weak_ptr<LogReporter> log_reporter_;  // set before the first call to OnMetadata
   std::atomic<int16_t> quorate_version_{0};

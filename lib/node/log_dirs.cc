@@ -333,6 +333,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal.files = environment.files;
   journal.executors = environment.executors;
   journal.clock = environment.clock;
+  journal.stamp = environment.stamp;
   journal.log_sink = environment.log_sink;
   journal.on_offline = environment.on_offline;
   journal.on_damage = environment.on_damage;

@@ -82,6 +82,7 @@ struct RecordsEnvironment {
   bool allows_offline = false;
   // Set for a broker's start. An offline command may name only some directories, and gives none up by that.
   bool guards_former_directories = false;
+  decltype(journal::JournalOptions::stamp) stamp = journal::JournalOptions().stamp;
 };
 
 // `metadata_directory` is the directory id of options.metadata_dir().

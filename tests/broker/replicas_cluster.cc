@@ -1,6 +1,7 @@
 #include "broker/replicas_cluster.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -75,6 +76,8 @@ void ReplicasCluster::Start(int id) {
   journal.files = &self.files;
   journal.executors = self.disk_threads.get();
   journal.clock = &self.clock;
+  const auto expiry_clock = std::make_shared<ExpiryClock>();
+  journal.stamp = std::bind_front(&ExpiryClock::Stamp, expiry_clock);
   journal.settle_age = stage_.options.housekeeping_interval.value_or(journal.settle_age);
   const auto damage = std::make_shared<DamageRelay>();
   journal.on_damage = [damage](journal::PartitionKey key) { damage->Report(key); };
@@ -94,6 +97,7 @@ void ReplicasCluster::Start(int id) {
     options.retention_check_interval = options.compaction_check_interval = *interval;
   ReplicasDependencies needs;
   needs.clock = &self.clock;
+  needs.expiry_clock = expiry_clock;
   needs.random = &stage_.random;
   needs.executors = self.threads.get();
   needs.journal = self.journal.get();

@@ -73,7 +73,7 @@ absl::StatusOr<std::unique_ptr<DiskJournal>> DiskJournal::Open(JournalOptions op
   auto segments = std::make_unique<JournalSegments>(options.files, options.path);
   absl::StatusOr<RecoveredJournal> state = RecoverJournal(&options, segments.get());
   if (!state.ok()) return state.status();
-  CompleteAppendTimes(options.files, options.path, AppendTime::Now(options.clock), &state->catalog);
+  CompleteAppendTimes(options.files, options.path, AppendTime::Now(options.clock, options.stamp), &state->catalog);
   if (options.on_unlisted != nullptr) {
     const auto unlisted = PartitionDirectories(options.files, options.path).FindUnlisted(state->catalog);
     if (!unlisted.ok()) return unlisted.status();
@@ -575,7 +575,7 @@ void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   // Move the imported segments on the settler's thread. That thread deletes any partition file that the catalog doesn't
   // list, so a move on another thread could race with the deletion.
   settle_executor_->Post([this, key, log, done = std::move(done)]() mutable {
-    const AppendTime now = AppendTime::Now(options_.clock);
+    const AppendTime now = AppendTime::Now(options_.clock, options_.stamp);
     // An earlier log of this name may still await the removal of its directory, which must not hit the imported one.
     const absl::Status cleared = settler_->RemoveEarlierDirectories(key);
     absl::StatusOr<Change> change =

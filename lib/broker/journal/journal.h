@@ -271,7 +271,9 @@ struct JournalOptions {
   FileSystem* files = nullptr;           // null means PosixFileSystem()
   ExecutorFactory* executors = nullptr;  // null means ThreadExecutorFactory()
   Clock* clock = nullptr;                // null means SystemClock()
-  std::shared_ptr<LogSink> log_sink;     // null means NullLogSink()
+  // Corrects the wall clock's time before it dates an append. Any thread may call it.
+  std::function<int64_t(int64_t wall_ms, Instant now)> stamp = [](int64_t wall_ms, Instant) { return wall_ms; };
+  std::shared_ptr<LogSink> log_sink;  // null means NullLogSink()
   // Called once, when the first write or sync fails and takes the directory offline until the next start. It runs on
   // the journal's thread without a lock held, and must not wait for the journal. May be null.
   std::function<void(absl::Status)> on_offline;

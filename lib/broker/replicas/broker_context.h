@@ -68,7 +68,7 @@ struct BrokerContext : ReplicationContext {
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
   std::shared_ptr<MarkerSearches> marker_searches;
-  ExpiryClock expiry_clock;
+  std::shared_ptr<ExpiryClock> expiry_clock = std::make_shared<ExpiryClock>();
   // Whether the metadata identifies lossy leader elections: those that may have lost committed records, such as unclean
   // elections. True once the feature quorate.version has reached the level kQuorateVersionElr.
   std::atomic<bool> knows_lossy_elections{false};
@@ -78,12 +78,12 @@ struct BrokerContext : ReplicationContext {
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
   // The time to store with something that expires (ExpiryClock::Stamp).
-  [[nodiscard]] int64_t StampMs(int64_t wall_ms) const { return expiry_clock.Stamp(wall_ms, clock->Now()); }
+  [[nodiscard]] int64_t StampMs(int64_t wall_ms) const { return expiry_clock->Stamp(wall_ms, clock->Now()); }
   [[nodiscard]] int64_t StampMs() const { return StampMs(WallMs()); }
   // The time for every decision to delete something because of its age.
   [[nodiscard]] int64_t ExpiryMs() const {
     const int64_t wall_ms = WallMs();
-    return expiry_clock.Limit(wall_ms, clock->Now());
+    return expiry_clock->Limit(wall_ms, clock->Now());
   }
 
   // Reports that the limit with the configuration key `key` has refused a client. `other_remedy` is an imperative.

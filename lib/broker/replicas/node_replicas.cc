@@ -248,6 +248,7 @@ std::shared_ptr<NodeReplicas::Context> NodeReplicas::MakeContext(const ReplicasO
   if (dependencies.contact != nullptr) context->contact = dependencies.contact;
   if (dependencies.metrics != nullptr) context->metrics = dependencies.metrics;
   if (dependencies.problems != nullptr) context->problems = dependencies.problems;
+  if (dependencies.expiry_clock != nullptr) context->expiry_clock = dependencies.expiry_clock;
   context->coordinators = std::make_shared<CoordinatorBudget>(context->options.coordinator_state_bytes);
   return context;
 }

@@ -38,6 +38,7 @@
 #include "base/mutex.h"
 #include "base/recent_problems.h"
 #include "broker/journal/journal.h"
+#include "broker/replicas/expiry_clock.h"
 #include "cluster/partition/settings.h"
 #include "cluster/registration/controller_channel.h"
 #include "cluster/registration/producer_id_pool.h"
@@ -100,6 +101,7 @@ struct ReplicasDependencies {
   std::shared_ptr<PeerContact> contact;           // null if there is no failure detector
   std::shared_ptr<BrokerMetrics> metrics;         // if null, metrics aren't exported
   std::shared_ptr<RecentProblems> problems = {};  // may be null
+  std::shared_ptr<ExpiryClock> expiry_clock = {};  // the one behind JournalOptions::stamp; may be null
   // The effective settings of a topic. Thread-safe; called when a topic is first used, and after OnSettingsChanged.
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
   // Creates an empty coordinator for the groups of one partition. It must be thread-safe. If it is null, this node

@@ -24,7 +24,7 @@ constexpr absl::Duration kClockWarningInterval = absl::Minutes(1);
 
 // Returns an empty string if the clock agrees with the other nodes'.
 std::string DescribeClockFault(const BrokerContext& context) {
-  const ExpiryClock& others = context.expiry_clock;
+  const ExpiryClock& others = *context.expiry_clock;
   if (others.awaits_others()) return "no other node confirms the clock, so nothing expires by age";
   const int64_t wall_ms = context.WallMs();
   const Instant now = context.clock->Now();
@@ -48,7 +48,7 @@ void NoteClockFault(const std::shared_ptr<BrokerContext>& context) {
 
 void PeerPolls::OnMetadata(const MetadataImage& image) {
   if (enabled_ || channel_ == nullptr || image.quorate_version() < kQuorateVersionPolls) return;
-  context_->expiry_clock.AwaitOthers();
+  context_->expiry_clock->AwaitOthers();
   enabled_ = true;
 }
 
@@ -147,7 +147,7 @@ void PeerPolls::OnNodeDone(bool has_answered) {
   all_answered_ = all_answered_ && has_answered;
   if (--awaited_ > 0) return;
   SetClock();
-  if (context_->expiry_clock.awaits_others()) interval_ = kPollIntervalMin;
+  if (context_->expiry_clock->awaits_others()) interval_ = kPollIntervalMin;
   const Instant next = context_->clock->Now() + std::clamp(interval_, kPollIntervalMin, kPollIntervalMax);
   context_->executor->PostAt(next, [weak = weak_from_this()] {
     if (const std::shared_ptr<PeerPolls> self = weak.lock()) self->BeginRound();
@@ -162,12 +162,12 @@ void PeerPolls::SetClock() {
   if (!is_lonely || (has_waited && !has_unfenced_peer_)) {
     std::vector<int64_t> origins;
     for (const auto& [id, origin] : origins_) origins.push_back(origin);
-    context_->expiry_clock.SetOthers(std::move(origins));
+    context_->expiry_clock->SetOthers(std::move(origins));
   }
   if (!is_lonely || has_waited) NoteClockFault(context_);
-  const int64_t ahead_ms = context_->expiry_clock.AheadMs(context_->WallMs(), now);
+  const int64_t ahead_ms = context_->expiry_clock->AheadMs(context_->WallMs(), now);
   const bool is_ahead = ahead_ms > ExpiryClock::kAheadMaxMs;
-  if (now < warn_at_ || !(is_ahead || (has_waited && context_->expiry_clock.awaits_others()))) return;
+  if (now < warn_at_ || !(is_ahead || (has_waited && context_->expiry_clock->awaits_others()))) return;
   warn_at_ = now + kClockWarningInterval;
   context_->log_sink->Write(
       LogLevel::kWarning, "broker",

@@ -133,7 +133,7 @@ TEST_CASE("A segment that release 1.1 wrote is dated by its file, or else by the
   PartitionLog& log = catalog.partitions[Key(0)];
   log.topic = "orders";
   log.segments = {LogSegment{Offset(0)}, LogSegment{Offset(5)}};
-  const AppendTime now = AppendTime::Now(SystemClock());
+  const AppendTime now = AppendTime::Now(SystemClock(), JournalOptions().stamp);
   CompleteAppendTimes(PosixFileSystem(), directory.path(), now, &catalog);
   CHECK(log.segments[0].Age(now.wall_ms, now.monotonic) > absl::Hours(47));
   CHECK(log.segments[0].Age(now.wall_ms, now.monotonic) < absl::Hours(49));

@@ -113,6 +113,19 @@ TEST_CASE("One clock that is days ahead deletes no records", "[deletion]") {
   for (const int id : {three.Leader(), three.Follower()}) CHECK(three.History(id, "key").empty());
 }
 
+TEST_CASE("Old timestamps on a leader that is days behind outlast the correction", "[deletion]") {
+  ThreeReplicas three(/*compacts=*/false);
+  const int wrong = three.Leader();
+  three.cluster.node(wrong).clock.ahead = -kEightDays;
+  three.cluster.RunFor(absl::Seconds(3));
+  three.Put("key", "1");
+  three.Churn(2);
+
+  three.cluster.node(wrong).clock.ahead = absl::ZeroDuration();
+  three.cluster.RunFor(absl::Seconds(5));
+  for (const int id : {1, 2, 3}) CHECK(three.History(id, "key") == "1");
+}
+
 TEST_CASE("A tombstone on a broker that is days behind outlasts the correction", "[deletion]") {
   ThreeReplicas three(/*compacts=*/true);
   for (const int id : {1, 2, 3})

@@ -30,6 +30,7 @@ Mover::Mover(const JournalOptions& options, CallGate* gate, PlacementFile* place
              std::deque<Cleanup> cleanups)
     : files_(options.files),
       clock_(options.clock),
+      stamp_(options.stamp),
       log_sink_(options.log_sink),
       gate_(gate),
       placement_(placement),
@@ -220,7 +221,7 @@ void Mover::Write() {
   move.topic = move.excerpt.topic;  // a log that was just being created had no name yet
   if (move.draft.next() == kNoOffset)
     Log(LogLevel::kInfo, "replica_move_started", absl::StrCat("bytes=", move.excerpt.log_bytes));
-  const auto write = [&move, now = AppendTime::Now(clock_)] {
+  const auto write = [&move, now = AppendTime::Now(clock_, stamp_)] {
     const uint64_t missing = move.excerpt.log_bytes - std::min(move.excerpt.log_bytes, move.draft.bytes());
     absl::Status space;
     if (!move.excerpt.batches.empty()) space = move.target->TakeSpace(SizeOf(move.excerpt.batches), missing);

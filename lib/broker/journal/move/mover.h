@@ -133,6 +133,7 @@ class Mover {
 
   FileSystem* const files_;
   Clock* const clock_;
+  const decltype(JournalOptions::stamp) stamp_;
   const std::shared_ptr<LogSink> log_sink_;
   CallGate* const gate_;
   PlacementFile* const placement_;

@@ -229,7 +229,7 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
     if (absl::Status status = flush(); !status.ok()) return status;
   }
   LogWriter& writer = *stream->writer;
-  const AppendTime appended = AppendTime::Now(options_.clock);
+  const AppendTime appended = AppendTime::Now(options_.clock, options_.stamp);
   writer.SetLimits(settler_->LimitsOf(stream->key), appended.wall_ms);
   writer.SetAppendTime(appended);
   if (absl::Status status = ChooseIo(stream); !status.ok()) return FallBack(stream, std::move(status));

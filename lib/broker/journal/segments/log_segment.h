@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,7 +33,11 @@ struct AppendTime {
   // In memory only. It lets a segment age although the wall clock was far ahead at the append.
   Instant monotonic = Instant::Infinite();
 
-  static AppendTime Now(Clock* clock) { return {absl::ToUnixMillis(clock->WallNow()), clock->Now()}; }
+  // `stamp` is JournalOptions::stamp.
+  static AppendTime Now(Clock* clock, const std::function<int64_t(int64_t, Instant)>& stamp) {
+    const Instant now = clock->Now();
+    return {stamp(absl::ToUnixMillis(clock->WallNow()), now), now};
+  }
   [[nodiscard]] bool is_known() const { return wall_ms != INT64_MAX; }
   friend AppendTime Later(const AppendTime& a, const AppendTime& b) {
     return {std::max(a.wall_ms, b.wall_ms), std::max(a.monotonic, b.monotonic)};

@@ -141,8 +141,8 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   options.files = options_.files;
   options.directory = directories_.PathOf(key, log->topic);
   options.limits = limits_->Of(key);
-  options.appended = AppendTime::Now(options_.clock);
-  options.now_ms = absl::ToUnixMillis(options_.clock->WallNow());
+  options.appended = AppendTime::Now(options_.clock, options_.stamp);
+  options.now_ms = options.appended.wall_ms;
   options.roll = log->roll;
   options.choose_direct_io = [this](uint64_t bytes) { return ChooseDirectIo(bytes); };
   visit.writer = std::make_unique<LogWriter>(std::move(options), log->segments);
