@@ -132,6 +132,9 @@ constexpr ProblemKind kOfNodes[] = {
     {"single_copy/growing", kNotice, kNextStop,
      "Wait. If this lasts, start the other brokers and make room on their disks, or set the topic's factor with "
      "quorate topics --alter"},
+    {"too_few_replicas/growing", kNotice, kNextStop,
+     "Wait. If this lasts, start the other brokers and make room on their disks, or set the topic's factor with "
+     "quorate topics --alter"},
     {"topic_differs", kNotice, kNothing,
      "Change the declaration, or the topic with quorate topics --alter or quorate configs --alter"},
     {"clients_refused", kNotice, kNothing,

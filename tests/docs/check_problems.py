@@ -51,6 +51,7 @@ CASES = {
     "records_refused/directory": "For one partition's directory or linked disk",
     "replicas_copying/closed": "While a replica isn't open",
     "single_copy/growing": "If the topic has yet to grow",
+    "too_few_replicas/growing": "If the topic has yet to grow",
     "topic_missing/deleted": "If the topic was deleted",
     "topic_missing/others": "If the topic needs further instances",
     "transaction_open/hanging": "If the transaction hangs",

@@ -1,6 +1,7 @@
 #include "cluster/health/monitor/single_copies.h"
 
 #include <algorithm>
+#include <cstdint>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -16,11 +17,12 @@ namespace {
 constexpr size_t kNamedTopicsMax = 10;
 
 // A partition that is getting further replicas has a problem of its own.
-bool HasSingleCopy(const MetadataImage& image, const TopicId& topic) {
-  bool found = false;
-  image.state().topics().ForEachState(
-      topic, [&](const metadata::PartitionState& partition) { found = found || partition.replica_count() == 1; });
-  return found;
+size_t FewestCopies(const MetadataImage& image, const TopicId& topic) {
+  size_t fewest = SIZE_MAX;
+  image.state().topics().ForEachState(topic, [&](const metadata::PartitionState& partition) {
+    fewest = std::min<size_t>(fewest, partition.replica_count());
+  });
+  return fewest;
 }
 
 bool HasSeveralHosts(const MetadataImage& image, TopicKind kind, absl::string_view topic) {
@@ -32,12 +34,12 @@ bool HasSeveralHosts(const MetadataImage& image, TopicKind kind, absl::string_vi
   return hosts > 1;
 }
 
-std::string SingleCopiesText(std::vector<absl::string_view> topics) {
+std::string TopicsThatHave(std::vector<absl::string_view> topics, absl::string_view what) {
   const size_t count = topics.size();
   topics.resize(std::min(count, kNamedTopicsMax));
   return absl::StrCat(count == 1 ? "the topic " : "the topics ", absl::StrJoin(topics, ", "),
                       count > topics.size() ? absl::StrCat(" and ", count - topics.size(), " more") : "",
-                      count == 1 ? " has" : " have", " only one copy");
+                      count == 1 ? " has " : " have ", what);
 }
 
 }  // namespace
@@ -55,25 +57,31 @@ std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const 
   config.default_replication_factor = default_factor_;
   std::vector<absl::string_view> staying;
   std::vector<absl::string_view> growing;
+  std::vector<absl::string_view> half_grown;  // with two replicas, the last one acknowledges alone
   image.ForEachTopic([&](const TopicInfo& topic) {
     const metadata::FactorChoice choice = metadata::FactorChoiceOf(image, topic.id);
     const TopicKind kind = image.KindOf(topic.id);
     if (choice == metadata::FactorChoice::kOperator || kind == TopicKind::kOwnership ||
-        controller::IsInternal(topic.name) || !HasSingleCopy(image, topic.id)) {
+        controller::IsInternal(topic.name)) {
       return true;
     }
-    if (controller::ReplicasWanted(config, image, topic) > 1) {
-      growing.push_back(topic.name);
+    const size_t copies = FewestCopies(image, topic.id);
+    if (copies < controller::ReplicasWanted(config, image, topic)) {
+      (copies == 1 ? growing : half_grown).push_back(topic.name);
       return true;
     }
+    if (copies > 1) return true;
     const bool is_named =
         controller::DeclaredFactor(image, topic) > 0 || controller::NamedDefaultFactor(config, image, kind) == 1;
     if (!is_named && HasSeveralHosts(image, kind, topic.name)) staying.push_back(topic.name);
     return true;
   });
   std::vector<HealthProblem> problems;
-  if (!staying.empty()) problems.push_back(MakeProblem("single_copy", SingleCopiesText(staying)));
-  if (!growing.empty()) problems.push_back(MakeProblem("single_copy/growing", SingleCopiesText(growing) + " so far"));
+  if (!staying.empty()) problems.push_back(MakeProblem("single_copy", TopicsThatHave(staying, "only one copy")));
+  if (!growing.empty())
+    problems.push_back(MakeProblem("single_copy/growing", TopicsThatHave(growing, "only one copy so far")));
+  if (!half_grown.empty())
+    problems.push_back(MakeProblem("too_few_replicas/growing", TopicsThatHave(half_grown, "yet to get a replica")));
   return problems;
 }
 

@@ -1,6 +1,7 @@
 // File: cluster/health/monitor/single_copies.h
 //
-// Finds the topics that have only one copy in a cluster of several brokers, although nobody has asked for that.
+// Finds the topics that have only one copy in a cluster of several brokers, although nobody has asked for that, and
+// those that have yet to finish their growth.
 //
 // Thread-safe.
 #ifndef QUORATE_CLUSTER_HEALTH_MONITOR_SINGLE_COPIES_H_
