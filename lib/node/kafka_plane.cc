@@ -83,7 +83,8 @@ absl::Status KafkaPlane::Open() {
   absl::StatusOr<RecordsDirectory> records =
       OpenRecords(*given_.options, given_.cluster_id, given_.metadata_directory,
                   {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage,
-                   &metrics_->journal_flush, /*allows_offline=*/true, /*guards_former_directories=*/true});
+                   &metrics_->journal_flush, /*allows_offline=*/true, /*guards_former_directories=*/true,
+                   std::bind_front(&broker::ExpiryClock::Stamp, expiry_clock_)});
   if (!records.ok()) return records.status();
   directories_ = std::move(records->directories);
   const size_t failed = failed_directories_ += records->offline;
@@ -118,6 +119,7 @@ void KafkaPlane::Start() {
   dependencies.executors = given_.executors;
   dependencies.journal = journal_.get();
   dependencies.damage = damage_;
+  dependencies.expiry_clock = expiry_clock_;
   dependencies.contact = server_->contact();
   dependencies.metrics = metrics_;
   dependencies.problems = server_->recent_problems();
@@ -188,13 +190,13 @@ void KafkaPlane::AddToRegistration(broker::LifecycleOptions* registration) const
 std::shared_ptr<LogReporter> KafkaPlane::MakeLogReporter(Executor* executor) {
   controller::ControllerConfig own;
   own.unclean_leader_election_enable = given_.options->unclean_leader_election;
-  auto loss_of = [lost = lost_, requests = given_.requests, own, self = given_.options->id](
+  auto loss_of = [lost = lost_, partial = partial_, requests = given_.requests, own, self = given_.options->id](
                      const PartitionId& id, const PartitionInfo& partition) {
     using enum JournalLogs::Loss;
     const MetadataImagePtr image = requests->Image();
     const bool has_place = metadata::HasClaim(partition, self);  // LogDoubts judges those
     if (!lost->Holds(*image, id, partition))
-      return !has_place && lost->IsEmptied(*image, id, partition) ? kSuspected : kNone;
+      return !has_place && (lost->IsEmptied(*image, id, partition) || partial->MayBeElsewhere(id)) ? kSuspected : kNone;
     // The controller's own unclean elections wait for this report.
     if (controller::UncleanElections(own, *image).ModeOf(id.topic) != controller::ElectionMode::kUnclean)
       return kUnaccepted;
@@ -237,7 +239,7 @@ void KafkaPlane::CheckStoredLogs() {
   is_ahead_of_metadata_ = !ahead.ok();
   if (!ahead.ok()) return Fail(std::move(ahead));
   // On a full disk the list holds until the next start, which is better than not starting.
-  partial_->Add(*given_.requests->Image(), std::bind_front(&LostReplicas::BeganEmpty, lost_)).IgnoreError();
+  partial_->Add(*given_.requests->Image(), stored, std::bind_front(&LostReplicas::BeganEmpty, lost_)).IgnoreError();
   lost_->Judge(given_.options->id, *given_.requests->Image(), stored);
   lost_metadata_->Judge(*given_.requests->Image(), stored);
 }

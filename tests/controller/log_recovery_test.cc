@@ -434,6 +434,21 @@ TEST_CASE("an empty log wins only if every replica proves that the partition was
   CHECK(metadata::LossesOf(*c.image()).unconfirmed().Contains(c.id));
 }
 
+TEST_CASE("a copy that a reassignment hasn't finished doesn't win against its source's empty directory") {
+  ProofCluster c("1");
+  c.id = c.CreateOn("moved", {1});
+  AlterReassignmentsRequest move;
+  move.partitions.push_back({"moved", 0, GENERATE(Nodes({2}), Nodes({1, 2}))});
+  REQUIRE(c.Take(c.controller().AlterReassignments(move, c.ctx())).ok());
+  c.Stop({1});
+  c.Restart(1, false);
+  c.Report(2, {0, 10, 10});
+  CHECK(absl::StrContains(c.Report(1, {}, LogDoubt::kLost), "on broker 2, is an unfinished copy"));
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  c.Report(1, {0, 100, 100});
+  CHECK(c.At(c.id).leader == NodeId(1));
+}
+
 TEST_CASE("a reader returns to the lowest end of the lossy elections that it has missed") {
   ProofCluster c("1");
   c.id = c.CreateOn("sole", {1});
@@ -472,6 +487,33 @@ TEST_CASE("an unclean election takes the best log that was reported") {
   }
   CHECK(c.At(c.id).leader == NodeId(3));
   CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
+}
+
+TEST_CASE("a reader returns to where the logs part if a second lossy election brings the first branch back") {
+  ProofCluster c("1");
+  c.id = c.CreateOn("sole", {1});
+  const auto elect = [&](int64_t end) {
+    c.Stop({1});
+    c.Restart(1, false);
+    c.Report(1, {0, end, end});
+    REQUIRE(c.At(c.id).leader == NodeId(1));
+  };
+  elect(100);
+  const int32_t second_branch = c.At(c.id).leader_epoch;
+  elect(150);
+  CHECK(c.image()->OffsetAfterLosses(c.id, second_branch, 130) == 100);
+}
+
+TEST_CASE("a loss is reported if the last member of the ISR returns without its log") {
+  ProofCluster c("2");
+  c.Stop({3, 2, 1});
+  REQUIRE(c.At(c.id).isr == Nodes({1}));
+  const bool has_log = GENERATE(true, false);
+  c.Restart(1, has_log);
+  c.Restart(2, true);
+  CHECK(c.At(c.id).leader == NodeId(has_log ? 1 : 2));
+  CHECK(metadata::LossesOf(*c.image()).unconfirmed().Contains(c.id) == !has_log);
+  CHECK(c.image()->OffsetAfterLosses(c.id, 0, 100) == 100);
 }
 
 TEST_CASE("an operator's unclean election waits for the reports of all running replicas") {
