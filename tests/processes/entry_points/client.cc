@@ -5,39 +5,10 @@
 namespace quorate::entry_points {
 namespace {
 
-template <typename Client>
-constexpr bool kHasWrite = requires(Client& client) {
-  client.Write(std::string());
-};
-
-// Release 0.5 lacks Write, and has the option exactly_once instead.
-template <typename Client>
-void WriteOnce(Client& client, const std::optional<std::string>& key, std::string record, AnswerDone done) {
-  if constexpr (kHasWrite<Client>) {
-    if (key.has_value()) return client.WriteByKey(*key, std::move(record), {}, std::move(done));
-    client.Write(std::move(record), {}, std::move(done));
-  } else {
-    client.Propose(std::move(record), {.key = key},
-                   [done = std::move(done)](const absl::StatusOr<Proposed>& written) mutable {
-                     std::move(done)(written.ok() ? Answer(written->results.front()) : written.status());
-                   });
-  }
-}
-
-// Release 1.0 lacks CreateTcp.
-template <typename Client>
-absl::StatusOr<std::unique_ptr<Client>> CreateClient(const ProposalClientOptions& options,
-                                                     [[maybe_unused]] bool without_grpc) {
-  if constexpr (requires { Client::CreateTcp(options); }) {
-    if (without_grpc) return Client::CreateTcp(options);
-  }
-  return Client::Create(options);
-}
-
 class ClientEntry final : public EntryPoint {
  public:
   absl::Status Open(const Settings& settings) override {
-    ProposalClientOptions options{.exactly_once = !kHasWrite<ProposalClient>};
+    ProposalClientOptions options;
     options.tls = settings.Tls();
     const std::vector<Voter> servers = ParseMembers(settings.Text("members")).value();
     for (const Voter& server : servers) options.servers.push_back(server.endpoints.front());
@@ -47,7 +18,7 @@ class ClientEntry final : public EntryPoint {
       options.topic = kTopic;
       keys_ = KeysOf(settings.Number("partitions"));
     }
-    auto client = CreateClient<ProposalClient>(options, settings.Has("without_grpc"));
+    auto client = settings.Has("without_grpc") ? ProposalClient::CreateTcp(options) : ProposalClient::Create(options);
     if (!client.ok()) return client.status();
     client_ = *std::move(client);
     return absl::OkStatus();
@@ -59,21 +30,20 @@ class ClientEntry final : public EntryPoint {
     return absl::OkStatus();
   }
   void Write(int partition, std::string record, AnswerDone done) override {
-    WriteOnce(*client_, KeyOf(partition), std::move(record), std::move(done));
+    if (keys_.empty()) return client_->Write(std::move(record), {}, std::move(done));
+    client_->WriteByKey(KeyOf(partition), std::move(record), {}, std::move(done));
   }
   Answer Read(int partition, const std::string& question) override {
     const auto read = Await<absl::StatusOr<ReadAnswer>>([&](auto done) {
       if (keys_.empty()) return client_->Read(question, kCallTimeout, done);
-      client_->ReadByKey(*KeyOf(partition), question, kCallTimeout, done);
+      client_->ReadByKey(KeyOf(partition), question, kCallTimeout, done);
     });
     return read.ok() ? Answer(read->answer) : read.status();
   }
   NodeId Leader(int) override { return kNoNode; }
 
  private:
-  [[nodiscard]] std::optional<std::string> KeyOf(int partition) const {
-    return keys_.empty() ? std::nullopt : std::optional(keys_.at(static_cast<size_t>(partition)));
-  }
+  [[nodiscard]] const std::string& KeyOf(int partition) const { return keys_.at(static_cast<size_t>(partition)); }
 
   std::vector<std::string> keys_;
   std::unique_ptr<ProposalClient> client_;

@@ -46,7 +46,7 @@ class ClusterEntry final : public EntryPoint {
     return absl::OkStatus();
   }
   absl::Status WaitUntilReady(absl::Duration timeout) override { return member_->WaitUntilReady(timeout); }
-  absl::Status WaitUntilInSync(absl::Duration timeout) override { return AwaitInSync(*member_, timeout); }
+  absl::Status WaitUntilInSync(absl::Duration timeout) override { return member_->WaitUntilInSync(timeout); }
   absl::Status Shutdown() override { return member_->Shutdown(kCallTimeout); }
   void Write(int partition, std::string record, AnswerDone done) override {
     member_->Write(kTopic, keys_.at(static_cast<size_t>(partition)), std::move(record), {}, std::move(done));

@@ -56,12 +56,8 @@ struct Settings {
     return TlsOptions{
         .key_store_file = Text("key"), .trust_store_file = Text("trust"), .client_auth = TlsClientAuth::kRequired};
   }
-  // Release 1.0 lacks kNever.
-  template <typename Mode>
-  void FillFounding([[maybe_unused]] Mode* founding) const {
-    if constexpr (requires { Mode::kNever; }) {
-      if (Has("never_founds")) *founding = Mode::kNever;
-    }
+  void FillFounding(Founding* founding) const {
+    if (Has("never_founds")) *founding = Founding::kNever;
   }
   void FillGroup(QuorumOptions* options) const {
     FillFounding(&options->founding);
@@ -96,13 +92,6 @@ class EntryPoint {
   }
 };
 
-// Release 0.5 lacks this call, and has only the probe.
-template <typename Member>
-absl::Status AwaitInSync(Member& member, [[maybe_unused]] absl::Duration timeout) {
-  if constexpr (requires { member.WaitUntilInSync(timeout); }) return member.WaitUntilInSync(timeout);
-  return absl::UnimplementedError("no such call");
-}
-
 // A key for each partition.
 std::vector<std::string> KeysOf(int partitions);
 NodeId LeaderIn(const MetadataImage& image, int partition);
@@ -111,7 +100,9 @@ std::unique_ptr<EntryPoint> NewMember();
 std::unique_ptr<EntryPoint> NewHost();
 std::unique_ptr<EntryPoint> NewCluster();
 std::unique_ptr<EntryPoint> NewNode();
-// A member or a cluster with the application of three_releases.py. It needs SQLite, and a later release than 0.5.
+// A bare QuorumNode with an ElectionStateStore of its own. It has no status server.
+std::unique_ptr<EntryPoint> NewOwnVotes();
+// A member or a cluster with the application of three_releases.py. It needs SQLite.
 std::unique_ptr<EntryPoint> NewRelease();
 // A ProposalClient of members, or with the setting "topic" of a cluster.
 std::unique_ptr<EntryPoint> NewClient();

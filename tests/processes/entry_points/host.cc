@@ -25,8 +25,8 @@ class HostEntry final : public EntryPoint {
     return absl::OkStatus();
   }
   absl::Status Create() override { return host_->CreateGroups(ids_, *ParseMembers(settings_.Text("members"))); }
-  absl::Status WaitUntilReady(absl::Duration timeout) override { return AwaitReady(*host_, timeout); }
-  absl::Status WaitUntilInSync(absl::Duration timeout) override { return AwaitInSync(*host_, timeout); }
+  absl::Status WaitUntilReady(absl::Duration timeout) override { return host_->WaitUntilReady(timeout); }
+  absl::Status WaitUntilInSync(absl::Duration timeout) override { return host_->WaitUntilInSync(timeout); }
   absl::Status Shutdown() override { return host_->Shutdown(kCallTimeout); }
 
   void Write(int partition, std::string record, AnswerDone done) override {
@@ -65,12 +65,6 @@ class HostEntry final : public EntryPoint {
     std::unique_ptr<QuorumNode> node;
   };
 
-  // Release 0.5 lacks this call, and has only the probe.
-  template <typename Host>
-  static absl::Status AwaitReady(Host& host, [[maybe_unused]] absl::Duration timeout) {
-    if constexpr (requires { host.WaitUntilReady(timeout); }) return host.WaitUntilReady(timeout);
-    return absl::UnimplementedError("no such call");
-  }
   static absl::Status NoReplica() { return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "no replica is open"); }
 
   void OnEvent(const GroupEvent& event) {

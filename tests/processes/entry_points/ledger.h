@@ -10,12 +10,15 @@
 
 namespace quorate::entry_points {
 
+struct Settings;
+
 void AppendFirstWord(absl::string_view record, std::string* words);
 
 // The ledger is in memory if `database` is empty, and else in SQLite in that folder. Its query lists the words, and the
 // question "bad" passes a fault first.
 ReplicaMachine NewLedger(const std::string& database);
 ReplicaMachine NewSqlLedger(const std::string& database);
+ReplicaMachine NewSqlScript(const Settings& settings);
 ReplicaMachine NewRocksLedger(const std::string& database);
 absl::StatusOr<std::string> DigestOf(const ReplicaMachine& ledger);
 

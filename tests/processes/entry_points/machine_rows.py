@@ -19,7 +19,7 @@ def goes_on_without(service: Service, sick: int) -> None:
     service.await_alarm("in-sync", *others)
     for node in others:
         eventually(f"{node} is ready", lambda node=node: service.passes(node, "ready"))
-        require(not service.wait(node, "in-sync"), f"WaitUntilInSync passes on {node}")
+        require(not service[node].ask("in-sync"), f"WaitUntilInSync passes on {node}")
 
 
 @row()

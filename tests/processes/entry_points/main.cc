@@ -32,15 +32,10 @@ void Print(const std::string& tag, const Answer& answer) {
   std::cout << tag << ' ' << absl::StrReplaceAll(text, {{"\n", " "}}) << std::endl;
 }
 
-// Release 1.0 has no readers.
-template <typename Group>
-Answer Scan([[maybe_unused]] Group* group) {
-  if constexpr (requires { &Group::RunBesideApply; }) {
-    return Await<Answer>([&](auto done) {
-      group->RunBesideApply([] { return Pass("scan"), Answer(std::string()); }, absl::Seconds(1), done);
-    });
-  }
-  return absl::UnimplementedError("no such call");
+Answer Scan(QuorumNode* group) {
+  return Await<Answer>([&](auto done) {
+    group->RunBesideApply([] { return Pass("scan"), Answer(std::string()); }, absl::Seconds(1), done);
+  });
 }
 
 // Writes this process's authority to the file `trust`, and a new key with its certificate to `key`.
@@ -114,8 +109,9 @@ Answer Run(EntryPoint& entry, const Settings& settings, const std::string& comma
 }
 
 [[noreturn]] void Serve(const Settings& settings) {
-  std::map<std::string, std::unique_ptr<EntryPoint> (*)()> kinds = {
-      {"member", NewMember}, {"host", NewHost}, {"cluster", NewCluster}, {"node", NewNode}, {"client", NewClient}};
+  std::map<std::string, std::unique_ptr<EntryPoint> (*)()> kinds = {{"member", NewMember},   {"host", NewHost},
+                                                                    {"cluster", NewCluster}, {"node", NewNode},
+                                                                    {"client", NewClient},   {"votes", NewOwnVotes}};
 #ifdef QUORATE_HAS_SQL_LEDGER
   if (settings.Has("release")) kinds["member"] = kinds["cluster"] = NewRelease;
 #endif

@@ -13,6 +13,9 @@ class MemberEntry final : public EntryPoint {
     settings.FillGroup(&options.quorum);
     options.http = StatusServer(settings.Text("http"));
     ledger_ = NewLedger(settings.Database(settings.Text("data") + "-database"));
+#ifdef QUORATE_HAS_SQL_LEDGER
+    if (settings.Has("schema")) ledger_ = NewSqlScript(settings);
+#endif
 #ifdef QUORATE_HAS_ROCKS_LEDGER
     if (settings.Has("rocksdb")) ledger_ = NewRocksLedger(settings.Text("data") + "-database");
 #endif
@@ -33,7 +36,7 @@ class MemberEntry final : public EntryPoint {
     return absl::OkStatus();
   }
   absl::Status WaitUntilReady(absl::Duration timeout) override { return member_->WaitUntilReady(timeout); }
-  absl::Status WaitUntilInSync(absl::Duration timeout) override { return AwaitInSync(*member_, timeout); }
+  absl::Status WaitUntilInSync(absl::Duration timeout) override { return member_->WaitUntilInSync(timeout); }
   absl::Status Shutdown() override { return member_->Shutdown(kCallTimeout); }
   void Write(int, std::string record, AnswerDone done) override { member_->Write(std::move(record), std::move(done)); }
   Answer Read(int, const std::string& question) override {

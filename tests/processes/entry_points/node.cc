@@ -44,7 +44,7 @@ class NodeEntry final : public EntryPoint {
     return created.ok() ? created->front().status : created.status();
   }
   absl::Status WaitUntilReady(absl::Duration timeout) override { return node_->WaitUntilBrokerRunning(timeout); }
-  absl::Status WaitUntilInSync(absl::Duration timeout) override { return AwaitInSync(*node_, timeout); }
+  absl::Status WaitUntilInSync(absl::Duration timeout) override { return node_->WaitUntilInSync(timeout); }
   absl::Status Shutdown() override { return node_->Shutdown(kCallTimeout); }
   void Write(int partition, std::string record, AnswerDone done) override {
     std::string word;

@@ -1,6 +1,7 @@
 # tests/release/build_release.sh adds this program to the build of an earlier release, before that has any target. So
-# the program uses only the API of release 0.5, and its databases only that of 1.0.
-set(entry_point_sources client.cc cluster.cc faults.cc host.cc ledger.cc load.cc main.cc member.cc node.cc shortages.cc)
+# the program uses only the API of release 1.1.
+set(entry_point_sources client.cc cluster.cc faults.cc host.cc ledger.cc load.cc main.cc member.cc node.cc own_votes.cc
+  shortages.cc)
 list(TRANSFORM entry_point_sources PREPEND ${CMAKE_CURRENT_LIST_DIR}/)
 add_executable(entry_point ${entry_point_sources})
 target_link_libraries(entry_point PRIVATE quorate::node quorate::service quorate::status quorate::multiraft quorate_build_flags)
@@ -12,7 +13,5 @@ function(entry_point_database database definition)
   target_link_libraries(entry_point PRIVATE $<${exists}:quorate::${database}>)
   target_compile_definitions(entry_point PRIVATE $<${exists}:${definition}>)
 endfunction()
-if(PROJECT_VERSION VERSION_GREATER_EQUAL 1.0)
-  entry_point_database(sqlite QUORATE_HAS_SQL_LEDGER releases.cc sql_ledger.cc)
-  entry_point_database(rocksdb QUORATE_HAS_ROCKS_LEDGER rocks_ledger.cc)
-endif()
+entry_point_database(sqlite QUORATE_HAS_SQL_LEDGER releases.cc sql_ledger.cc sql_script.cc)
+entry_point_database(rocksdb QUORATE_HAS_ROCKS_LEDGER rocks_ledger.cc)

@@ -230,12 +230,8 @@ class Service:
             connection.close()
 
     def passes(self, node: int, probe: str) -> Answer:
-        """Asks both the route and the call."""
-        return self.get(node, f"/health/{probe}") and self.wait(node, probe)
-
-    def wait(self, node: int, probe: str) -> Answer:
-        answer = self[node].ask(probe)
-        return self.get(node, f"/health/{probe}") if "no such call" in answer.text else answer
+        """Asks both the route, where the process has a status server, and the call."""
+        return (self.kind == "votes" or self.get(node, f"/health/{probe}")) and self[node].ask(probe)
 
     def problems(self, node: int) -> set[str]:
         lines = self.get(node, "/metrics").text.splitlines()
