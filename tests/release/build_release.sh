@@ -21,8 +21,6 @@ fi
 git -C "$folder" checkout -q "$commit"
 cd "$folder"
 [ -e build/release/build.ninja ] || nice cmake --preset release "${options[@]}" >&2
-# This target is a benchmark, which --quick leaves out.
-if [[ $* == *groups_host* ]]; then nice cmake -DQUORATE_BUILD_BENCH=ON build/release >&2; fi
 # This target is today's, and uses the release's API.
 if [[ $* == *entry_point* ]]; then
   nice cmake -DCMAKE_PROJECT_quorate_INCLUDE="$top/tests/processes/entry_points/program.cmake" build/release >&2

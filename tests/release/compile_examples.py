@@ -1,4 +1,4 @@
-"""Compiles the examples of each release, from the git history, against today's headers.
+"""Compiles the examples of the last release, from the git history, against today's headers.
 
     compile_examples.py COMPILER [FLAG...]
 """
@@ -10,11 +10,17 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+RELEASE, COMMIT = Path(__file__).with_name("releases.txt").read_text().split()[-2:]
 
 
-def releases() -> list[list[str]]:
-    lines = Path(__file__).with_name("releases.txt").read_text().splitlines()
-    return [line.split() for line in lines if not line.startswith("#")]
+def extract(folder: str, to: str) -> bool:
+    """Copies a folder of the last release, unless the checkout lacks its commit."""
+    archive = subprocess.run(["git", "-C", ROOT, "archive", COMMIT, folder], stdout=subprocess.PIPE, check=False)
+    if archive.returncode != 0:
+        print(f"skipped: the folder {folder} of {RELEASE}, because this checkout lacks commit {COMMIT}")
+        return False
+    subprocess.run(["tar", "-x", "-C", to], input=archive.stdout, check=True)
+    return True
 
 
 def generate_headers(folder: Path) -> None:
@@ -25,31 +31,23 @@ def generate_headers(folder: Path) -> None:
 
 def main() -> None:
     command = [*sys.argv[1:], "-std=c++20", f"-I{ROOT}/include", f"-I{ROOT}/tests"]
-    seen, failed = set(), []
     with tempfile.TemporaryDirectory() as temporary:
+        if not extract("examples", temporary):
+            return
+        examples = Path(temporary, "examples")
+        sources = [source for source in sorted(examples.rglob("*.cc")) if any(
+            '#include "quorate/' in file.read_text() for file in [source, *source.parent.glob("*.h")])]
+        generate_headers(examples)
         # Most of the time goes into types.h, which the other headers include anyway.
         common = Path(temporary, "common.h")
         common.write_text('#include "quorate/types.h"\n')
         subprocess.run([*command, "-x", "c++-header", common, "-o", f"{common}.gch"], check=True)
-        for release, commit in releases():
-            archive = subprocess.run(["git", "-C", ROOT, "archive", f"--prefix={release}/", commit, "examples"],
-                                     stdout=subprocess.PIPE, check=False)
-            if archive.returncode != 0:
-                print(f"skipped: the examples of {release}, because this checkout lacks commit {commit}")
-                continue
-            subprocess.run(["tar", "-x", "-C", temporary], input=archive.stdout, check=True)
-            generate_headers(Path(temporary, release))
-            adapters = f"-I{temporary}/{release}/examples/custom_adapters"  # embedded_kafka uses them too
-            for source in sorted(Path(temporary, release).rglob("*.cc")):
-                text = "".join(file.read_text() for file in [source, *sorted(source.parent.glob("*.h"))])
-                if source.name.endswith(".pb.cc") or text in seen or '#include "quorate/' not in text:
-                    continue
-                seen.add(text)
-                if subprocess.call([*command, adapters, "-fsyntax-only", "-include", common, source]) != 0:
-                    failed.append(str(source.relative_to(temporary)))
+        adapters = f"-I{examples}/custom_adapters"  # embedded_kafka uses them too
+        failed = [str(source.relative_to(temporary)) for source in sources
+                  if subprocess.call([*command, adapters, "-fsyntax-only", "-include", common, source]) != 0]
     if failed:
         sys.exit(f"today's headers break {', '.join(failed)}")
-    print(f"{len(seen)} different files compile")
+    print(f"{len(sources)} files of {RELEASE} compile")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
-"""Lets the clients and members of this release and of RELEASE call each other, in both directions.
+"""Lets the clients and members of this release and of 1.1 call each other, in both directions.
 
-    mixed_clients.py QUORATE PROGRAM OLD_PROGRAM RELEASE
+    mixed_clients.py QUORATE PROGRAM OLD_PROGRAM
 
 Both programs are entry_point. Each kind of client writes and reads at the leader, and through a follower of the other
 release, without and with TLS and `authorize`.
@@ -10,13 +10,12 @@ import itertools
 import sys
 from concurrent.futures import ProcessPoolExecutor
 
-from rig import CLIENT, IDS, Nodes, Service, eventually, require, service
+from rig import CLIENT, IDS, Nodes, Service, require, service
 
 # isort: split
-from levels import RELEASED  # rig.py adds its folder to the path
+from levels import LAST_RELEASE  # rig.py adds its folder to the path
 
-QUORATE, NEW, OLD, RELEASE = sys.argv[1:5]
-OLD_NEEDS_GRPC = RELEASE == "1.0.0"
+QUORATE, NEW, OLD = sys.argv[1:4]
 CLIENTS = {"old": (OLD, {}), "new": (NEW, {}), "new without gRPC": (NEW, {"without_grpc": 1})}
 
 
@@ -49,19 +48,13 @@ def lead_with_the_first_release(made: Service, other: str, **settings: object) -
 def call_each_other(leads: str, follows: str, is_secured: bool, follower_has_grpc: bool) -> None:
     with service("member", QUORATE, leads) as made:
         keys = certify(made, "member", "alice", "bob") if is_secured else {}
-        made.found(level=RELEASED[RELEASE].quorum, **keys.get("member", {}))
+        made.found(level=LAST_RELEASE.quorum, **keys.get("member", {}))
         leader, follower = lead_with_the_first_release(made, follows,
                                                        **({} if follower_has_grpc else {"without_grpc": 1}))
         for (name, (program, own)), mode, forwards in itertools.product(CLIENTS.items(), ({}, {"unary": 1}), (0, 1)):
-            if name == "old" and OLD_NEEDS_GRPC and not follower_has_grpc:
-                continue
             settings = own | mode | ({"forwarding": 1} if forwards else {})
             start_client(made, program, follower, **settings, **keys.get("alice", {}))
-            if forwards and is_secured and OLD_NEEDS_GRPC and not follower_has_grpc:
-                if not mode:
-                    eventually("the refusal names its remedy", lambda: "QuorumMember::Open" in made.write(CLIENT).text)
-            else:
-                made.await_service(CLIENT)
+            made.await_service(CLIENT)
             made.stop(CLIENT)
             if is_secured:
                 start_client(made, program, follower, **settings, **keys["bob"])
@@ -73,23 +66,9 @@ def call_each_other(leads: str, follows: str, is_secured: bool, follower_has_grp
               f"{'with' if follower_has_grpc else 'without'} gRPC: all clients are served", flush=True)
 
 
-def fall_back_without_threads() -> None:
-    """gRPC would start without its threads, and fail from then on."""
-    with service("member", QUORATE, OLD) as made:
-        made.found()
-        made.start_client(program=NEW)
-        made[CLIENT].ask("lack", "threads", 1).must()
-        require("gRPC can't start" in made.write(CLIENT).text, "the write doesn't name the shortage")
-        made[CLIENT].ask("lack", "threads", 0).must()
-        made.await_service(CLIENT)
-        print("a client falls back once it has threads again", flush=True)
-
-
 if __name__ == "__main__":
     with ProcessPoolExecutor(2) as processes:
         runs = [processes.submit(call_each_other, leads, follows, is_secured, has_grpc) for is_secured in (False, True)
                 for leads, follows, has_grpc in ((OLD, NEW, True), (NEW, OLD, True), (OLD, NEW, False))]
-        if OLD_NEEDS_GRPC:
-            runs.append(processes.submit(fall_back_without_threads))
         for run in runs:
             run.result()

@@ -1,15 +1,14 @@
-"""Upgrades each entry point from RELEASE under load, rolls it back while the level is held, and upgrades it again.
+"""Upgrades each entry point from release 1.1 under load, rolls it back while the level is held, and upgrades it again.
 
-    upgrade.py QUORATE PROGRAM OLD_PROGRAM RELEASE [KIND…]
+    upgrade.py QUORATE PROGRAM OLD_PROGRAM [KIND…]
 
-Both programs are entry_point. Every process writes and reads throughout, and so does a client of each release. From
-release 1.0.0 on, a member and a cluster also run on SQLite with migrations.
+Both programs are entry_point. Every process writes and reads throughout, and so does a client of each release. A
+member and a cluster also run on SQLite with migrations.
 """
 
 import re
 import sys
 import threading
-import time
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager
@@ -18,12 +17,10 @@ from rig import CLIENT, IDS, KINDS, Service, each, eventually, require, service
 from rows import NO_CLIENT
 
 # isort: split
-from levels import NEWEST, RELEASED, Levels  # rig.py adds its folder to the path
+from levels import LAST_RELEASE, NEWEST, Levels  # rig.py adds its folder to the path
 
-QUORATE, NEW, OLD, RELEASE = sys.argv[1:5]
-OLD_LEVELS = RELEASED[RELEASE]
-HELD = {"level": OLD_LEVELS.quorum, "version": OLD_LEVELS.version}
-REFILL_PATIENCE_S = 15
+QUORATE, NEW, OLD = sys.argv[1:4]
+HELD = {"level": LAST_RELEASE.quorum, "version": LAST_RELEASE.version}
 
 
 @contextmanager
@@ -74,7 +71,7 @@ def upgrade(kind: str, **settings: object) -> None:
         for node in IDS:
             install(made, node, OLD)
         for node in IDS:
-            require(is_at(made, OLD_LEVELS), "the level has changed beside the old release")
+            require(is_at(made, LAST_RELEASE), "the level has changed beside the old release")
             install(made, node, NEW)
         eventually("the level is the newest", lambda: is_at(made, NEWEST))
         install(made, 1, NEW, wipes=True)
@@ -86,30 +83,22 @@ def upgrade(kind: str, **settings: object) -> None:
 
 
 def upgrade_onto_new_disks(kind: str) -> None:
-    """The supervisor watches only readiness, and release 0.5 can't say what it has for a new disk."""
+    """The supervisor watches only readiness."""
     with service(kind, QUORATE, OLD) as made:
         made.found()
         for node in IDS:
             made.wipe(node)
-            made.launch(node, "factory_hangs", program=NEW).must()
-            if node == 1:
-                hangs_until = time.monotonic() + REFILL_PATIENCE_S + 3
-                while time.monotonic() < hangs_until:
-                    require(not made.get(node, "/health/ready"), "a new disk is ready without its replicas")
-                    time.sleep(0.1)
-            made.fault(node, "factory_hangs", 0)
+            made.launch(node, program=NEW).must()
             eventually(f"{node} is ready", lambda node=node: made.get(node, "/health/ready"), 60)
         made.await_recovery()
         print(f"{kind}: all writes have reached the new disks", flush=True)
 
 
 if __name__ == "__main__":
-    with ProcessPoolExecutor(2) as processes, ProcessPoolExecutor(2) as waiting:
-        kinds = sys.argv[5:] or KINDS
-        refills = waiting.map(upgrade_onto_new_disks, {"host", "cluster"}.intersection(kinds))
-        upgrades = [processes.submit(upgrade, kind) for kind in kinds]
-        if RELEASE != "0.5.0":
-            upgrades += [processes.submit(upgrade, kind, release=2) for kind in kinds if kind in ("member", "cluster")]
-        for each_upgrade in upgrades:
-            each_upgrade.result()
-        list(refills)
+    with ProcessPoolExecutor(2) as processes:
+        kinds = sys.argv[4:] or KINDS
+        runs = [processes.submit(upgrade, kind) for kind in kinds]
+        runs += [processes.submit(upgrade, kind, release=2) for kind in kinds if kind in ("member", "cluster")]
+        runs += [processes.submit(upgrade_onto_new_disks, kind) for kind in kinds if kind in ("host", "cluster")]
+        for run in runs:
+            run.result()

@@ -3,8 +3,6 @@
 
 Each commit answers with its group's count of records. So a write that was acknowledged and lost shows as a count that
 is acknowledged twice, or that a later linearizable read doesn't reach. All replicas must also agree on a hash.
-
-With --old, the hosts begin on an earlier release, and are first upgraded one by one under load.
 """
 
 import argparse
@@ -94,39 +92,9 @@ def strike(hosts, ledger, kind, rng):
         hosts.start(victims[0], create=False)
 
 
-def upgrade(hosts, ledger, old, new):
-    steps = [
-        ("upgrade", 1, new),
-        ("roll back", 1, old),
-        ("upgrade", 1, new),
-        ("wipe", 2, old),
-        ("upgrade", 2, new),
-        ("wipe", 1, new),
-        ("upgrade", 3, new),
-    ]
-    for number, (kind, victim, program) in enumerate(steps):
-        before = ledger.total
-        for id in IDS:
-            hosts.send(id, "snapshots", number, 3)
-            hosts.send(id, "load", 1, 32, 1)
-        ledger.listen(0.3)
-        hosts.kill(victim)
-        if kind == "wipe":
-            shutil.rmtree(hosts.directory / str(victim))
-        hosts.program = [program]
-        hosts.start(victim, create=False)
-        ledger.check()
-        hosts.write_to_all(time.monotonic() + 180)
-        print(f"{kind} host {victim}: {ledger.total - before} writes", flush=True)
-    deadline = time.monotonic() + 180
-    while any(behind != [0] for behind in hosts.ask("levels", "behind", deadline).values()):
-        time.sleep(0.2)
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", help="bench/compare/groups_host")
-    parser.add_argument("--old", help="the same program of an earlier release")
     parser.add_argument("--groups", type=int, default=1000)
     parser.add_argument("--rounds", type=int, default=100)
     parser.add_argument("--seed", type=int, default=1)
@@ -134,14 +102,12 @@ def main():
     rng = random.Random(arguments.seed)
     kinds = ["kill", "wipe", "kill all", "wipe and kill", "freeze", "kill two", "wipe, kill again"]
     with tempfile.TemporaryDirectory() as directory:
-        hosts = Hosts([arguments.old or arguments.program], Path(directory), arguments.groups)
+        hosts = Hosts([arguments.program], Path(directory), arguments.groups)
         ledger = Ledger(hosts)
         try:
             for id in IDS:
                 hosts.start(id, create=True)
             ledger.check()
-            if arguments.old:
-                upgrade(hosts, ledger, arguments.old, arguments.program)
             for number in range(1, arguments.rounds + 1):
                 began = time.monotonic()
                 kind = kinds[(number - 1) % len(kinds)]

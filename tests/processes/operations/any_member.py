@@ -5,7 +5,6 @@ They meet kills, freezes, cuts, wiped disks and SetMembers, and their history mu
 
 import argparse
 import bisect
-import functools
 import itertools
 import signal
 import statistics
@@ -33,8 +32,6 @@ class Counters(Nodes):
         return ",".join(f"{node}@127.0.0.1:{ports[node]}" for node in nodes)
 
     def command(self, node: int) -> list[str]:
-        if self.programs[node] != self.program:
-            return [self.programs[node], "serve", self.list_of(*IDS), str(node), str(self.data(node))]
         return [self.program, self.list_of(*IDS), str(node), str(self.controller_ports[node]), str(self.data(node)),
                 str(self.folder / f"history-{node}"), str(self.snapshot_bytes)]
 
@@ -139,35 +136,6 @@ def run_faults(members: Counters, rounds: int) -> None:
     members.expect(1, "compare", "node 3 differs")
 
 
-def run_beside(members: Counters, old: str) -> None:
-    """Member 3 runs the old release, and leads first."""
-    members.programs[3] = old
-    members.start(*IDS)
-
-    def works_or_elects(wanted: str) -> bool:
-        for node in (1, 2):
-            members.expect(node, "ready")
-        if all(wanted in members.ask(node, "write", 1) for node in (1, 2)):
-            return True
-        if (leader := int(members.ask(1, "leader").split()[1])) in IDS:
-            members.kill(leader)
-            members.start(leader)
-        return False
-
-    for wanted in ("runs an older release: upgrade it", "ok "):
-        wait_until(f"both new members answer a write with '{wanted}'", functools.partial(works_or_elects, wanted))
-        members.expect(1, "read")
-        members.expect(1, "set", "upgrade", members.list_of(*IDS))
-        members.expect(1, "compare", "upgrade")
-    members.stop(3)
-    members.programs[3] = members.program
-    members.start(3)
-    members.expect(3, "set", argument=members.list_of(*IDS))
-    members.expect(3, "write", argument=1)
-    members.expect(3, "compare", "all members agree")
-    print("each call has worked or asked for the upgrade")
-
-
 def measure(members: Counters) -> None:
     def rate(callers: dict[int, int]) -> int:
         with ThreadPoolExecutor(len(callers)) as pool:
@@ -188,14 +156,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", help="counter_member")
     parser.add_argument("--rounds", type=int, default=1, help="of all faults; every second one strikes followers")
-    parser.add_argument("--old", help="instead, run beside this replicated_kv of release 0.4")
     parser.add_argument("--measure", action="store_true", help="instead, compare writes at the leader and elsewhere")
     options = parser.parse_args()
     with three_nodes(options.program, {}, Counters) as members:
         if options.measure:
             measure(members)
-        elif options.old:
-            run_beside(members, options.old)
         else:
             run_faults(members, options.rounds)
 

@@ -1,4 +1,4 @@
-"""Checks that this release opens the data directories of an earlier release without losing data.
+"""Checks that this release opens the data directories of an earlier release whole, and reaches the newest level.
 
     keepsake.py check PROGRAM [RELEASE]
     keepsake.py make PROGRAM [RELEASE]     writes the archive; PROGRAM must be that release
@@ -14,12 +14,13 @@ import json
 import sys
 import tarfile
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from levels import await_newest_version
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 from share_groups import java
-from upgrade import await_transactions, pay, payments
 
 RELEASE = sys.argv[3] if len(sys.argv) > 3 else "0.2"
 HAS_TRANSACTIONS = RELEASE != "0.2"
@@ -106,6 +107,47 @@ def finish_jobs(nodes: Nodes, offsets: range) -> None:
     require(got == list(offsets), f"the share group got the jobs {got}")
 
 
+def transactional_producer(server: str) -> Producer:
+    producer = Producer({"bootstrap.servers": server, "transactional.id": "payer", "log_level": 0,
+                         "transaction.timeout.ms": 900_000, "reconnect.backoff.max.ms": 100})
+    producer.init_transactions(TIMEOUT_S)
+    return producer
+
+
+def await_transactions(nodes: Nodes) -> Producer:
+    """Retries until a transactional producer starts. Brokers learn of the new feature level with a delay."""
+    started: list[Producer] = []
+
+    def starts() -> bool:
+        with suppress(KafkaException):
+            started.append(transactional_producer(nodes.servers))
+        return bool(started)
+
+    wait_until("a transactional producer starts", starts)
+    return started[0]
+
+
+def pay(producer: Producer, value: str) -> None:
+    producer.begin_transaction()
+    producer.produce("payments", value)
+    require(producer.flush(TIMEOUT_S) == 0, f"{value} isn't delivered")
+
+
+def payments(nodes: Nodes) -> list[str]:
+    """Returns the committed values, up to and including the value "last"."""
+    consumer = Consumer({"bootstrap.servers": nodes.servers, "group.id": "auditor", "enable.auto.commit": False})
+    consumer.assign([TopicPartition("payments", 0, OFFSET_BEGINNING)])
+    values: list[str] = []
+
+    def has_last() -> bool:
+        values.extend(message.value().decode() for message in consumer.consume(10, 0.1) if not message.error())
+        return "last" in values
+
+    wait_until("the last payment is read", has_last)
+    consumer.close()
+    return values
+
+
 def make(nodes: Nodes) -> None:
     nodes.format(*IDS)
     nodes.start(*IDS)
@@ -187,6 +229,8 @@ def check(nodes: Nodes) -> None:
         check_contents(nodes, RECORDS + 10)
         nodes.start(node)
         nodes.wait_until_healthy()
+    await_newest_version(nodes)
+    check_contents(nodes, RECORDS + 10)
     print("Every record, topic and committed offset is there.")
 
 

@@ -1,8 +1,11 @@
-"""The highest levels that each release knows (docs/manual/reference/upgrades.md)."""
+"""The highest levels that release 1.1 and this one know (docs/manual/reference/upgrades.md)."""
 
 import re
 from pathlib import Path
 from typing import NamedTuple
+
+from bare_calls import finalized_level
+from nodes import Nodes, wait_until
 
 
 class Levels(NamedTuple):
@@ -15,6 +18,10 @@ def constant(header: str, name: str) -> int:
     return int(re.findall(rf"{name} = (\d+)", text)[0])
 
 
-RELEASED = {"0.3.0": Levels(1, 6), "0.4.0": Levels(1, 9), "0.5.0": Levels(3, 11), "1.0.0": Levels(5, 12),
-            "1.1.0": Levels(6, 12)}
+LAST_RELEASE = Levels(6, 12)
 NEWEST = Levels(constant("quorum_level.h", "kQuorumLevelMax"), constant("metadata.h", "kQuorateVersionMax"))
+
+
+def await_newest_version(nodes: Nodes) -> None:
+    wait_until(f"quorate.version is {NEWEST.version}", lambda: all(
+        finalized_level(port, "quorate.version") == NEWEST.version for port in nodes.broker_ports.values()))

@@ -1,4 +1,4 @@
-"""Upgrades a cluster of 0.3 or later under load, rolls it back while quorate.version is held, and upgrades it for good.
+"""Upgrades a cluster of 1.1 under load, rolls it back while quorate.version is held, and upgrades it for good.
 
     rollback.py PROGRAM OLD_PROGRAM
 
@@ -9,12 +9,12 @@ halt. Snapshots are frequent, so each release loads those of the other.
 import sys
 
 from bare_calls import finalized_level
-from levels import NEWEST, RELEASED
+from levels import LAST_RELEASE, NEWEST
 from load import Load, steady_load
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 NEW, OLD = sys.argv[1:3]
-OLD_LEVEL = RELEASED[Nodes.run(OLD, "--version").split()[-1]].version
+OLD_LEVEL = LAST_RELEASE.version
 NEW_LEVEL = NEWEST.version
 RATE = 200
 SETTINGS: dict[str, object] = {

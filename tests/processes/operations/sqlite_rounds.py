@@ -22,11 +22,14 @@ FAULTS = ("kill the leader", "kill a follower", "kill all", "wipe the leader", "
 
 
 class Members(Nodes):
+    other_sqlite = ""  # a library for member 3
+
     def list_of(self, *nodes: int) -> str:
         return ",".join(f"{node}@127.0.0.1:{self.controller_ports[node]}" for node in nodes)
 
     def command(self, node: int) -> list[str]:
-        return [self.program, "serve", self.list_of(*IDS), str(node), str(self.data(node)), str(LOG_BYTES)]
+        launcher = ["env", f"LD_PRELOAD={self.other_sqlite}"] if self.other_sqlite and node == 3 else []
+        return [*launcher, self.program, "serve", self.list_of(*IDS), str(node), str(self.data(node)), str(LOG_BYTES)]
 
     def log_size(self, node: int) -> int:
         return (self.folder / f"node-{node}.log").stat().st_size
@@ -181,15 +184,27 @@ class Rounds:
         print(f"{count} rounds, {installs} checkpoints installed: {rows} acknowledged, and every member has each once")
 
 
+def mix_sqlite(members: Members, library: str) -> None:
+    members.other_sqlite = library
+    members.start(*IDS)
+    wait_until("the other release is reported", lambda: "releases_differ" in members.log(1))
+    Client(members, *IDS).ask("INSERT INTO totals VALUES (-1, json('{unquoted: 1}'))")
+    wait_until("member 3 is unsound", lambda: "kind=replica_unsound" in members.log(3))
+    print("The member on another release of SQLite is noticed.")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("example", help="the program replicated_sqlite")
     parser.add_argument("--rounds", type=int, default=len(FAULTS))
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--other-sqlite", help="a libsqlite3.so; only it or only the system's must take JSON5")
     options = parser.parse_args()
     with three_nodes(options.example, {}, Members) as members:
         members.start(*IDS)
         Rounds(members, random.Random(options.seed)).run(options.rounds)
+        if options.other_sqlite:
+            mix_sqlite(members, options.other_sqlite)
 
 
 if __name__ == "__main__":

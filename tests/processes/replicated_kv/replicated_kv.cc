@@ -21,7 +21,6 @@ constexpr char kUsage[] = R"(usage:
                                    get KEY, status ID or snapshot ID
   replicated_kv simulate SEEDS     runs the store under simulated crashes, partitions and disk faults
 MEMBERS is the same everywhere and at every start, such as 1@host-1:9093,2@host-2:9093,3@host-3:9093.
-KV_LEVEL_MAX in the environment holds the quorum's level, so that an upgrade can be rolled back.
 KV_HTTP, such as :8080, is where a member serves its probes, metrics and status page.)";
 
 absl::Status AnswerInput(const std::string& members) {

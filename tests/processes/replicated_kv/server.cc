@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "commands.h"
 #include "quorate/log_sinks.h"
@@ -27,7 +26,7 @@ absl::StatusOr<std::string> StatusOf(const q::QuorumNode& node) {
   };
   return absl::StrCat("ready leader=", description.leader.value(), " voters=", description.voters.size(),
                       " damaged=", metric("quorate_quorum_damaged"),
-                      " repairs=", metric("quorate_quorum_repairs_total"), " level=", description.level);
+                      " repairs=", metric("quorate_quorum_repairs_total"));
 }
 
 absl::Status AttachMethods(q::QuorumNode* node, q::RpcServer* server) {
@@ -55,10 +54,6 @@ absl::Status Serve(const std::string& members, q::NodeId id, const std::string& 
   options.state_machine = &store;
   options.log_sink = q::StderrLogSink();
   if (scrub_interval.has_value()) options.quorum.scrub_interval = *scrub_interval;
-  const char* const level_max = std::getenv("KV_LEVEL_MAX");
-  if (level_max != nullptr && !absl::SimpleAtoi(level_max, &options.quorum.level_max)) {
-    return absl::InvalidArgumentError("KV_LEVEL_MAX must be a number");
-  }
   options.validate = Store::Validate;
   options.digest = [&store] { return store.Digest(); };
   options.clients = {.query = [&store](absl::string_view key) { return store.Get(std::string(key)); }};
