@@ -23,9 +23,10 @@ from levels import NEWEST  # rig.py adds its folder to the path
 ARCHIVE = RELEASES / "1.1/sqlite_rules.tar.xz"
 SCHEMA = ("CREATE TABLE words (word, time); CREATE TABLE marks (stage, record, value, UNIQUE (stage, record));"
           "CREATE TABLE parents (id PRIMARY KEY); CREATE TABLE children (parent REFERENCES parents)")
-MIGRATIONS = ("CREATE TABLE users (id INTEGER PRIMARY KEY AUTOINCREMENT, mail UNIQUE); INSERT INTO users VALUES (1, 'a')",
-              "INSERT INTO parents SELECT parent FROM children",
-              "CREATE TEMP TABLE ids AS SELECT id FROM parents; INSERT INTO children SELECT id FROM ids; DROP TABLE ids")
+MIGRATIONS = (
+    "CREATE TABLE users (id INTEGER PRIMARY KEY AUTOINCREMENT, mail UNIQUE); INSERT INTO users VALUES (1, 'a')",
+    "INSERT INTO parents SELECT parent FROM children",
+    "CREATE TEMP TABLE ids AS SELECT id FROM parents; INSERT INTO children SELECT id FROM ids; DROP TABLE ids")
 # With snapshots, the first migration would trim the log.
 PROGRAM = {"log_bytes": 0, "schema": SCHEMA, "foreign_keys_from": 2, "rules_2_from": 3}
 # A record that takes effect leaves a mark. "own" ones use RunSql, and "client" ones RunClientSql.
@@ -33,7 +34,8 @@ RECORDS = {
     "own_fails": "own:{mark};{mark}",
     "client_fails": "client:{mark};{mark}",
     "orphan": "own:INSERT INTO children VALUES ('{stage}');{mark}",
-    "random": "client:{mark};UPDATE marks SET value = random() || '@' || strftime('%s') WHERE rowid = last_insert_rowid()",
+    "random": "client:{mark};UPDATE marks SET value = random() || '@' || strftime('%s') "
+              "WHERE rowid = last_insert_rowid()",
     "last_id": "client:INSERT INTO users VALUES (9223372036854775807, 'a') ON CONFLICT DO NOTHING;{mark}",
     "next_id": "client:INSERT INTO users (mail) VALUES ('{stage}');{mark}",
     "hides": "client:CREATE TABLE pragma_table_list (a);DROP TABLE pragma_table_list;{mark}",

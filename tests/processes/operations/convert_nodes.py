@@ -7,7 +7,7 @@ between the two kinds, and an instance is killed. In the end a worker joins.
 import argparse
 import random
 
-from nodes import IDS, three_nodes, wait_until
+from nodes import IDS, Nodes, three_nodes, wait_until
 from shard_rounds import Instances, TokenStore, inject
 
 WORKER = 4
@@ -15,6 +15,10 @@ WORKER = 4
 
 class Converting(Instances):
     converted: frozenset[int] = frozenset()
+
+    def config(self, node: int) -> dict[str, object]:
+        """Without relays, because a ClusterMember listens at its address in the list of members."""
+        return Nodes.config(self, node)
 
     def command(self, node: int) -> list[str]:
         command = [self.example, "--members", str(self.config(1)["controller.quorum.voters"])]

@@ -2,8 +2,8 @@
 
     missed_election.py check|make PROGRAM
 
-That release didn't mark such an election in the metadata, and today's replicas cut committed records only after a marked
-one. `make` needs the program of 0.2. It archives three nodes twice: all stopped, and all killed.
+That release didn't mark such an election in the metadata, and today's replicas cut committed records only after a
+marked one. `make` needs the program of 0.2. It archives three nodes twice: all stopped, and all killed.
 """
 
 import itertools
