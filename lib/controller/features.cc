@@ -79,7 +79,7 @@ bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
   if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
   bool missed = false;
   image.ForEachReplicaOf(broker, [&](const PartitionId&, const PartitionInfo& partition) {
-    missed = partition.leader != kNoNode && partition.leader_epoch > 0 && !partition.InIsr(broker);
+    missed = partition.leader_epoch > 0 && !partition.InIsr(broker);
     return !missed;
   });
   return missed;
