@@ -37,8 +37,6 @@ class Cluster {
   void Format(int id, const std::vector<std::string>& mode);
   // `arguments` follow those of `quorate server`. `launcher` is a command that executes its further arguments.
   void Start(int id, const std::vector<std::string>& arguments = {}, std::vector<std::string> launcher = {});
-  // From its next start on, the node runs this program.
-  void Install(int id, std::string program) { programs_[id] = std::move(program); }
   // The disk of a node that doesn't run is lost: its directory goes, and a new one is formatted, without voters.
   void ReplaceDisk(int id);
   void Kill(int id);                       // SIGKILL

@@ -17,7 +17,6 @@ from pages import FOLDERS, ROOT, all_pages, finish, prose
 
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)\s]*))?\)")
 PAGE_PATH = re.compile(r"\b(?:docs|bench|tests)/[\w/-]+\.md\b")
-FROZEN = ROOT / "tests/release/0.1"  # copies of files from release 0.1; they refer to the pages of that release
 
 
 def anchors(page: Path) -> set[str]:
@@ -61,7 +60,7 @@ def unlisted_pages() -> Iterator[str]:
 def stale_paths() -> Iterator[str]:
     for folder in FOLDERS:
         for file in sorted((ROOT / folder).rglob("*")):
-            if not file.is_file() or FROZEN in file.parents:
+            if not file.is_file():
                 continue
             content = file.read_bytes()
             if b".md" not in content:

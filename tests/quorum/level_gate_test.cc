@@ -1,5 +1,4 @@
-// Tests when a quorum's level rises, and whom it shuts out. tests/processes/operations/mixed_quorum.py runs a real
-// older release.
+// Tests when a quorum's level rises, and whom it shuts out.
 #include <cstdint>
 #include <memory>
 #include <utility>

@@ -100,8 +100,6 @@ void Serve(quorate::QuorumHost& host, std::deque<Shard>& shards) {
       Print(RunLoad(shards, first, second));
     } else if (command == "states") {
       PrintStates(shards, static_cast<int>(first));
-    } else if (command == "levels") {
-      Print(absl::StrCat("behind ", quorate::kQuorumLevelMax - host.Describe().level));
     } else if (command == "snapshots") {
       for (size_t i = static_cast<size_t>(first); i < shards.size(); i += static_cast<size_t>(second)) {
         if (shards[i].is_open) shards[i].node->TakeSnapshot(nullptr);

@@ -9,7 +9,6 @@ A command is a word and three numbers. The answers are lines:
 Only quorate knows these. With TELL, a load prints "acknowledged GROUP COUNT HASH" for each commit.
 
     states ROUND 0 0            "state ROUND GROUP COUNT HASH" for each ready replica, by a linearizable read
-    levels 0 0 0                "behind LEVELS": how far the lowest group is below the highest level
     snapshots FIRST STEP 0      takes snapshots of these groups
 """
 
