@@ -109,6 +109,7 @@ class MountedBrokers : public RecordsCluster {
     RollOut([&](int id) {
       REQUIRE(At(id).files.Rename(At(id).options.log_dirs.front(), outgoing).ok());
       REQUIRE(At(id).files.Rename(incoming, At(id).options.log_dirs.front()).ok());
+      REQUIRE(At(id).files.SyncDirectory("/").ok());
     });
   }
   void MountRightVolumes() { SwapVolumes("/wrong", "/right"); }
