@@ -43,6 +43,9 @@ class NodeCluster {
   int AddJoiner();
   // Before a start: what a member's configuration says besides.
   void Configure(absl::FunctionRef<void(NodeOptions&)> change);
+  // Before a start: nodes get what `wrap` makes of the network.
+  using WrapNetwork = absl::FunctionRef<std::shared_ptr<NodeNetwork>(std::shared_ptr<NodeNetwork>)>;
+  void Wrap(WrapNetwork wrap) { node_network_ = wrap(std::move(node_network_)); }
   // Its disk is lost: the member gets an empty one, formatted anew under a new directory id or the old one. It must not
   // run.
   void ReplaceDisk(int id, bool keeps_id = false);
