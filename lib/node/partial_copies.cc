@@ -19,6 +19,8 @@ namespace {
 
 constexpr absl::string_view kPartialCopiesName = "partial-copies";
 constexpr uint64_t kPartialCopiesBytesMax = 256u << 20;
+// The file is rewritten once one in so many of its replicas is in sync, so that a long list isn't written for each.
+constexpr size_t kStaleShareMax = 64;
 
 }  // namespace
 
@@ -49,7 +51,6 @@ absl::Status PartialCopies::Add(const MetadataImage& image, const std::vector<jo
     if (log.end > Offset(0)) used.insert({TopicId(log.key.topic), log.key.partition});
   }
   std::set<PartitionId> partial;
-  std::string text = directories_;
   image.ForEachReplicaOf(self_, [&](const PartitionId& id, const PartitionInfo& partition) {
     // A sole replica copies nothing, so its records are its own, or an import's.
     if (image.KindOf(id.topic) != TopicKind::kRecords || AwaitsImport(partition) ||
@@ -57,19 +58,24 @@ absl::Status PartialCopies::Add(const MetadataImage& image, const std::vector<jo
       return true;
     }
     const bool may_be_elsewhere = had_list_ && !used.contains(id) && !metadata::HasClaim(partition, self_);
-    if (!began_empty(id) && !Contains(id) && !may_be_elsewhere) return true;
-    partial.insert(id);
-    absl::StrAppend(&text, id.topic.value().ToString(), " ", id.partition, "\n");
+    if (began_empty(id) || Contains(id) || may_be_elsewhere) partial.insert(id);
     return true;
   });
-  const bool is_empty = partial.empty();
-  {
-    const MutexLock lock(mutex_);
-    partial_ = std::move(partial);
-    is_added_ = true;
-  }
+  RelockableLock lock(mutex_);
+  partial_ = std::move(partial);
+  is_added_ = true;
   // A list of other directories stays, because they may return.
-  return is_empty ? absl::OkStatus() : storage::ReplaceFile(files_, metadata_path_, kPartialCopiesName, text);
+  if (partial_.empty()) return absl::OkStatus();
+  const std::string text = TextToStore();
+  lock.Unlock();
+  return storage::ReplaceFile(files_, metadata_path_, kPartialCopiesName, text);
+}
+
+std::string PartialCopies::TextToStore() {
+  stored_ = partial_.size();
+  std::string text = directories_;
+  for (const PartitionId& id : partial_) absl::StrAppend(&text, id.topic.value().ToString(), " ", id.partition, "\n");
+  return text;
 }
 
 void PartialCopies::OnRegistered(BrokerEpoch epoch) {
@@ -83,19 +89,22 @@ void PartialCopies::OnMetadata(const MetadataImage& image, const MetadataDelta& 
     if (!partition.has_value() || !partition->HasReplica(self_)) return true;
     return partition->leader != kNoNode && partition->InIsr(self_);
   };
-  {
-    const MutexLock lock(mutex_);
-    // Until this process is unfenced, a place in the ISR may be the former directory's.
-    const BrokerInfo* const broker = image.FindBroker(self_);
-    if (partial_.empty() || broker == nullptr || broker->epoch != epoch_ || broker->fenced) return;
-    if (delta.everything || !delta.brokers.empty() || !delta.topics_deleted.empty()) std::erase_if(partial_, is_over);
-    for (const PartitionId& id : delta.partitions) {
-      if (partial_.contains(id) && is_over(id)) partial_.erase(id);
-    }
-    if (!partial_.empty()) return;
+  RelockableLock lock(mutex_);
+  // Until this process is unfenced, a place in the ISR may be the former directory's.
+  const BrokerInfo* const broker = image.FindBroker(self_);
+  if (partial_.empty() || broker == nullptr || broker->epoch != epoch_ || broker->fenced) return;
+  if (delta.everything || !delta.brokers.empty() || !delta.topics_deleted.empty()) std::erase_if(partial_, is_over);
+  for (const PartitionId& id : delta.partitions) {
+    if (partial_.contains(id) && is_over(id)) partial_.erase(id);
   }
-  // If the file stays, the next start only distrusts its replicas until they are in sync again.
-  files_->Remove(storage::JoinPath(metadata_path_, kPartialCopiesName)).IgnoreError();
+  const bool is_empty = partial_.empty();
+  if (!is_empty && partial_.size() + stored_ / kStaleShareMax >= stored_) return;
+  const std::string text = TextToStore();
+  lock.Unlock();
+  // If a line stays, the next start only distrusts its replica until that is in sync again.
+  (is_empty ? files_->Remove(storage::JoinPath(metadata_path_, kPartialCopiesName))
+            : storage::ReplaceFile(files_, metadata_path_, kPartialCopiesName, text))
+      .IgnoreError();
 }
 
 bool PartialCopies::Contains(const PartitionId& id) const {

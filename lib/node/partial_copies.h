@@ -11,10 +11,11 @@
 //
 // The list is in the file `partial-copies` of the metadata directory, and holds only for the directories that it names.
 //
-// Thread-safe. The constructor and Add block, and so does OnMetadata when the last replica is in sync.
+// Thread-safe. The constructor and Add block, and so does OnMetadata when listed replicas are in sync.
 #ifndef QUORATE_NODE_PARTIAL_COPIES_H_
 #define QUORATE_NODE_PARTIAL_COPIES_H_
 
+#include <cstddef>
 #include <set>
 #include <string>
 #include <vector>
@@ -44,6 +45,8 @@ class PartialCopies {
   [[nodiscard]] bool MayBeElsewhere(const PartitionId& id) const;
 
  private:
+  std::string TextToStore() QUORATE_REQUIRES(mutex_);
+
   const NodeId self_;
   FileSystem* const files_;
   const std::string metadata_path_;
@@ -54,6 +57,7 @@ class PartialCopies {
   bool is_added_ QUORATE_GUARDED_BY(mutex_) = false;
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   std::set<PartitionId> partial_ QUORATE_GUARDED_BY(mutex_);
+  size_t stored_ QUORATE_GUARDED_BY(mutex_) = 0;  // the replicas in the file
 };
 
 }  // namespace quorate::node
