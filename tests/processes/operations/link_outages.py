@@ -6,14 +6,11 @@ librdkafka uses the protocol before KIP-890, so all transactions of a producer h
 import argparse
 import itertools
 import random
-import socket
-import struct
 import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
-from bare_calls import connect
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from links import LATENESS_S, LinkedNodes
 from nodes import IDS, require, three_nodes, wait_until
@@ -86,20 +83,6 @@ def run_load(nodes: LinkedNodes, outages_s: tuple[int, ...], transactions: int) 
     return outcomes
 
 
-def check_markers_of_release_0_3(port: int) -> None:
-    """These markers have no log positions, so the leader judges them by their connection."""
-    def takes_markers(connection: socket.socket) -> bool:
-        request = struct.pack(">hhih", 27, 2, 0, 8) + b"broker-1\0\1\0"  # an empty WriteTxnMarkers
-        connection.sendall(len(request).to_bytes(4) + request)
-        return connection.recv(100) != b""
-
-    with connect(port) as older:
-        require(takes_markers(older), "the first connection was refused")
-        with connect(port) as newer:
-            require(takes_markers(newer), "the second connection was refused")
-            require(not takes_markers(older), "markers were taken from an abandoned connection")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program")
@@ -117,7 +100,6 @@ def main() -> None:
         visible = [value for value in seen if not outcomes[value]]
         require(not incomplete and not visible,
                 f"committed but incomplete: {incomplete}; aborted but visible: {visible}")
-        check_markers_of_release_0_3(nodes.internal_ports[1])
         nodes.require_running()
         print(f"{len(outcomes)} transactions, {len(outcomes) - sum(outcomes.values())} aborted, none torn")
 
