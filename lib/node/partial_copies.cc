@@ -102,9 +102,9 @@ void PartialCopies::OnMetadata(const MetadataImage& image, const MetadataDelta& 
   const std::string text = TextToStore();
   lock.Unlock();
   // If a line stays, the next start only distrusts its replica until that is in sync again.
-  (is_empty ? files_->Remove(storage::JoinPath(metadata_path_, kPartialCopiesName))
-            : storage::ReplaceFile(files_, metadata_path_, kPartialCopiesName, text))
-      .IgnoreError();
+  if (!is_empty) return storage::ReplaceFile(files_, metadata_path_, kPartialCopiesName, text).IgnoreError();
+  if (files_->Remove(storage::JoinPath(metadata_path_, kPartialCopiesName)).ok())
+    files_->SyncDirectory(metadata_path_).IgnoreError();
 }
 
 bool PartialCopies::Contains(const PartitionId& id) const {
