@@ -23,14 +23,19 @@ bool EmptyPartitions::AwaitsOperator(const PartitionId& id, const PartitionInfo&
     });
   }
   return std::ranges::any_of(ledger_->LivePartitions(), [&](const PartitionHistory* partition) {
-    const auto is_damaged = [&](NodeId replica) { return cluster_->At(replica.value()).IsDamaged(partition->name); };
-    if (partition->id != id || std::ranges::any_of(info.replicas, is_damaged)) return false;
-    // The second loss can leave only the first one's unfinished copy.
-    if (partition->impaired.size() > 1) return true;
+    if (partition->id != id) return false;
     // A broker that starts empty can't tell that the topic is younger than its loss.
     const auto has_lost = [&](NodeId replica) { return ledger_->HasLostData(replica); };
-    return (!partition->impaired.empty() || std::ranges::any_of(info.replicas, has_lost)) &&
-           ledger_->RequiredEnd(*partition) == 0;
+    if (ledger_->RequiredEnd(*partition) == 0 && std::ranges::any_of(info.replicas, has_lost)) return true;
+    const auto is_damaged = [&](NodeId replica) { return cluster_->At(replica.value()).IsDamaged(partition->name); };
+    if (std::ranges::any_of(info.replicas, is_damaged)) return false;
+    // A second loss can leave only the first one's unfinished copy. So can the loss of a reassignment's source.
+    const auto is_lost_or_added = [&](NodeId replica) {
+      return partition->impaired.contains(replica.value()) || std::ranges::count(info.adding_replicas, replica) > 0;
+    };
+    return partition->impaired.size() > 1 ||
+           (!info.adding_replicas.empty() && std::ranges::all_of(info.replicas, is_lost_or_added)) ||
+           (!partition->impaired.empty() && ledger_->RequiredEnd(*partition) == 0);
   });
 }
 

@@ -1,6 +1,6 @@
 // The operator's part after a partition has lost all its records. The controller elects no empty directory, so the
-// operator runs an unclean election. So it does if the best log is an unfinished copy on a new disk. That election
-// excuses nothing.
+// operator runs an unclean election. So it does if the best log is an unfinished copy, on a new disk or of a
+// reassignment. That election excuses nothing.
 #ifndef QUORATE_TESTS_SIMULATOR_CLUSTER_EMPTY_PARTITIONS_H_
 #define QUORATE_TESTS_SIMULATOR_CLUSTER_EMPTY_PARTITIONS_H_
 
