@@ -30,7 +30,10 @@ absl::StatusOr<bool> HasWriteFrom(FileSystem* files, JournalSegment segment, con
     const absl::StatusOr<std::optional<FrameScanner::Frame>> frame = scanner.Next(UINT64_MAX);
     if (!frame.ok()) return frame.status();
     if (!frame->has_value()) return false;
-    if ((*frame)->header.key == key && (*frame)->header.kind != FrameKind::kProducerSnapshot) return true;
+    // A frame of watermarks has the zero key, as partition 0 has in a directory that names no topic id.
+    const FrameHeader& header = (*frame)->header;
+    if (header.key == key && header.kind != FrameKind::kProducerSnapshot && header.kind != FrameKind::kWatermarks)
+      return true;
   }
 }
 
