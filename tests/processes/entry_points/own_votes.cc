@@ -154,8 +154,9 @@ class OwnVotesEntry final : public EntryPoint {
         return formatted;
     }
     auto directory = DataDirectory::Open({.path = path});
-    if (directory.ok()) directory_ = *std::move(directory);
-    return directory.status();
+    if (!directory.ok()) return directory.status();
+    directory_ = *std::move(directory);
+    return absl::OkStatus();
   }
 
   const ReplicaMachine ledger_ = NewLedger("");
