@@ -610,6 +610,8 @@ void ProposalClientImpl::Expire(const CallPtr& call) {
     under_way = call->under_way != nullptr;
     last = call->last_error;
   }
+  // The client has only waited for its own cluster to return.
+  if (!under_way && ReasonOf(last) == Reason::kWrongCluster) return Fail(call, last);
   const std::string span = absl::FormatDuration(call->options.timeout);
   if (under_way) {
     const Outcome outcome = call->is_read ? Outcome::kNotApplied : Outcome::kUnknown;

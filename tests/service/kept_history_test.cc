@@ -78,7 +78,7 @@ TEST_CASE_METHOD(OneAddress, "A client calls no other cluster at its address, an
   Start("second", has_same_name ? "orders" : "others");
   CHECK_THAT(Read(kManyAttempts).ToString(), Contains(has_same_name ? "another history" : "doesn't belong"));
   const absl::Status refused = client->Write("x", {.timeout = kManyAttempts}).status();
-  CHECK_FALSE(refused.ok());
+  CHECK(ReasonOf(refused) == Reason::kWrongCluster);
   CHECK(tally.count == 0);
 
   Start("first");
