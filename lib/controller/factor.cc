@@ -51,6 +51,15 @@ size_t FactorToGrowTo(const ControllerConfig& config, const MetadataImage& image
   return listed > 0 ? listed : kUnnamedFactorMax;
 }
 
+// One request may move all partitions of a topic. An operator's choice among them outweighs the cluster's.
+void NoteChoice(const TopicId& topic, FactorChoice choice, Draft& draft) {
+  const auto is_noted = [&](const metadata::Record& record) {
+    const auto* const factor = std::get_if<metadata::FactorRecord>(&record);
+    return factor != nullptr && factor->topic == topic && factor->factor >= choice;
+  };
+  if (std::ranges::none_of(draft.records(), is_noted)) draft.Add(metadata::FactorRecord{topic, choice});
+}
+
 }  // namespace
 
 bool IsInternal(absl::string_view topic) { return std::ranges::count(kInternalTopics, topic) > 0; }
@@ -101,12 +110,17 @@ void NoteOperatorsChoice(const TopicId& topic, Draft& draft) {
       metadata::FactorChoiceOf(image, topic) == FactorChoice::kOperator) {
     return;
   }
-  const auto is_noted = [&](const metadata::Record& record) {
-    const auto* const factor = std::get_if<metadata::FactorRecord>(&record);
-    return factor != nullptr && factor->topic == topic;
-  };
-  if (std::ranges::none_of(draft.records(), is_noted))
-    draft.Add(metadata::FactorRecord{topic, FactorChoice::kOperator});
+  NoteChoice(topic, FactorChoice::kOperator, draft);
+}
+
+void NoteEvacuation(const TopicId& topic, size_t former, size_t replicas, Draft& draft) {
+  const MetadataImage& image = draft.image();
+  if (former < kUnnamedFactorMax || replicas >= kUnnamedFactorMax ||
+      image.quorate_version() < kQuorateVersionSafeDefaults || image.KindOf(topic) != TopicKind::kRecords ||
+      metadata::FactorChoiceOf(image, topic) != FactorChoice::kUnknown) {
+    return;
+  }
+  NoteChoice(topic, FactorChoice::kCluster, draft);
 }
 
 size_t ReplicasWanted(const ControllerConfig& config, const MetadataImage& image, const TopicInfo& topic) {

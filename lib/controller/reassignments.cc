@@ -145,6 +145,13 @@ absl::Status CancelReassignment(const ReassignedPartition& partition, const LogR
   return absl::OkStatus();
 }
 
+bool Evacuates(const PartitionInfo& current, const ReplicaList& target, const MetadataImage& image) {
+  return std::ranges::any_of(current.replicas, [&](NodeId broker) {
+    return std::ranges::count(target, broker) == 0 &&
+           (image.FindBroker(broker) == nullptr || IsCordoned(image, broker));
+  });
+}
+
 // Whether the request says how many replicas the topic should have, or which. A request that must keep the factor only
 // balances the load, and one that leaves a cordoned or unregistered broker only evacuates it.
 bool ChoosesReplicas(const ReassignedPartition& partition, const std::optional<ReplicaList>& target,
@@ -153,11 +160,7 @@ bool ChoosesReplicas(const ReassignedPartition& partition, const std::optional<R
   const bool grows = metadata::FactorChoiceOf(image, partition.id.topic) == metadata::FactorChoice::kCluster;
   // A cancelled growth would otherwise begin again at once.
   if (!target.has_value()) return grows && current.removing_replicas.empty();
-  const auto is_evacuated = [&](NodeId broker) {
-    return std::ranges::count(*target, broker) == 0 &&
-           (image.FindBroker(broker) == nullptr || IsCordoned(image, broker));
-  };
-  if (!may_change_factor || std::ranges::any_of(current.replicas, is_evacuated)) return false;
+  if (!may_change_factor || Evacuates(current, *target, image)) return false;
   // Of another topic, only a single copy is worth noting. Moving one doesn't say that one is enough.
   const ReplicaList staying = metadata::StayingReplicas(current);
   return grows || (target->size() == 1 && (staying.size() > 1 || staying == *target));
@@ -183,6 +186,8 @@ absl::Status AlterReassignment(const AlterReassignmentsRequest::Partition& reque
                              : CancelReassignment(partition, reports, draft);
   if (altered.ok() && ChoosesReplicas(partition, requested.replicas, may_change_factor, draft.image()))
     NoteOperatorsChoice(topic->id, draft);
+  if (altered.ok() && requested.replicas.has_value() && Evacuates(partition.info, *requested.replicas, draft.image()))
+    NoteEvacuation(topic->id, metadata::StayingReplicas(partition.info).size(), requested.replicas->size(), draft);
   return altered;
 }
 

@@ -300,6 +300,19 @@ TEST_CASE("with an unset min.insync.replicas, an eligible replica waits for the 
   CHECK(c.At(id).leader == NodeId(returns ? 1 : 2));
 }
 
+TEST_CASE("a topic that an evacuation has left with two replicas grows back") {
+  DefaultsCluster c;
+  c.Start({1, 2, 3});
+  const PartitionId id = c.CreateOn("t", {1, 2, 3});
+  const bool evacuates = GENERATE(true, false);
+  if (evacuates) c.Cordon(3, "*");
+  c.Reassign(Nodes({1, 2}));
+  REQUIRE(c.At(id).replicas == Nodes({1, 2}));
+  c.Start({4});
+  for (const int broker : {1, 2, 4}) c.Report(broker);
+  CHECK(c.At(id).replicas == (evacuates ? Nodes({1, 2, 4}) : Nodes({1, 2})));
+}
+
 TEST_CASE("replicas that are being added don't raise an unset min.insync.replicas") {
   DefaultsCluster c;
   c.Start({1, 2, 3});
