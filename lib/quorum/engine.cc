@@ -62,8 +62,6 @@ raft::CoreConfig Engine::MakeCoreConfig() {
   config.timeouts = context_.options.timeouts;
   config.fetch_credit_bytes = context_.options.fetch_credit_bytes;
   config.tail_cache_bytes = context_.options.tail_cache_bytes;
-  config.keeps_history =
-      context_.dependencies.election_state->keeps_standing() && context_.dependencies.transport->carries_standing();
   config.founding = context_.options.founding;
   config.observers_keep_data = observers_keep_data_;
   config.offers_on_demand = context_.checkpoints != nullptr;
@@ -223,20 +221,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   if (!context_.fault.ok()) return context_.fault;
   raft::CoreConfig config = MakeCoreConfig();
   ChooseOwnEndpoints(context_.owner, recovered, &config);
-  if (!config.keeps_history) {
-    constexpr absl::string_view kCause =
-        "the election state store or the transport lacks the standing (quorate/history.h)";
-    if (config.backup != 0) {
-      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                       absl::StrCat("no restore is safe, because ", kCause));
-    }
-    if (config.founding == Founding::kAll || config.founding == Founding::kNever)
-      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("founding is set, but ", kCause));
-    context_.Log(LogLevel::kWarning, "quorum",
-                 absl::StrCat("event=history_unprotected cause=\"", kCause,
-                              "\" effect=\"members with empty disks can fork or erase this quorum\""));
-  }
-  if (has_heard_of_history_ && config.keeps_history && recovered.log.end.end == Offset(0)) {
+  if (has_heard_of_history_ && recovered.log.end.end == Offset(0)) {
     ElectionState election = recovered.election.value_or(ElectionState());
     election.standing.blank = election.standing.heard_of_history = true;
     recovered.election = election;

@@ -61,8 +61,7 @@ EngineContext::EngineContext(QuorumOptions quorum_options, QuorumDependencies ad
                                          options.disk_reserve_bytes};
     checkpoints->KeepCheckpointsInPlace(place);
     // An interrupted Install can use up the only copy of the files, and only a repair fetches them again.
-    if (dependencies.transport->carries_repairs() && dependencies.log->repair() != nullptr)
-      snapshots->KeepCheckpointsInPlace(place);
+    if (dependencies.log->repair() != nullptr) snapshots->KeepCheckpointsInPlace(place);
   }
 }
 

@@ -115,9 +115,6 @@ class PeerLinks final : public PeerHandler {
   void OnPeerMessagePart(const PeerMessagePart& part) override;
   void OnPeerDisconnected(NodeId peer) override;
   void OnPeerConnected(NodeId peer) override;
-  absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override {
-    return versions_.Introduce({peer, {}, quorate_version, 0, ""});
-  }
   absl::Status OnIntroduction(const PeerIntroduction& who) override { return versions_.Introduce(who); }
 
   bool Admits(const Message& message);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/election_state.h"
 #include "quorate/raft/recovery.h"
 #include "quorate/status.h"
 #include "quorum/snapshot_file.h"
@@ -67,7 +68,7 @@ absl::StatusOr<RecoveredStores> RecoverStores(ClusterId cluster, LogStore* log, 
 StoreRecovery::StoreRecovery(Parts parts) : parts_(std::move(parts)) {}
 
 absl::Status StoreRecovery::Load() {
-  absl::StatusOr<std::optional<ElectionState>> election = parts_.election_state->Load();
+  absl::StatusOr<std::optional<ElectionState>> election = LoadElectionState(*parts_.election_state);
   if (!election.ok()) return election.status();
   election_ = *election;
   if (parts_.snapshots == nullptr) return absl::OkStatus();

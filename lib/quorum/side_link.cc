@@ -30,10 +30,6 @@ absl::Status MalformedCall() {
 }
 
 absl::Status SideLink::Reaches(NodeId peer) const {
-  if (!context_.dependencies.transport->carries_repairs()) {
-    return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                     "this call must reach another member, which needs Transport::carries_repairs");
-  }
   if (context_.core->level().latest >= kAnyMemberLevel) return absl::OkStatus();
   // A message leaves no trace that a rollback would meet, so it needs only its receiver to know the level.
   const int16_t known = peers_.IsConnected(peer) ? peers_.versions().Of(peer) : int16_t{0};

@@ -26,7 +26,6 @@ using matchers::Contains;
 class SideFaults final : public Transport {
  public:
   struct Rules {
-    bool carries_repairs = true;
     bool loses_answers = false;
     std::vector<Task> repetitions;  // of those sent so far
   };
@@ -47,8 +46,6 @@ class SideFaults final : public Transport {
     inner_->Send(std::move(message));
   }
   void Stop() override { inner_->Stop(); }
-  [[nodiscard]] bool carries_standing() const override { return true; }
-  [[nodiscard]] bool carries_repairs() const override { return rules_->carries_repairs; }
 
  private:
   const std::unique_ptr<Transport> inner_;
@@ -283,18 +280,15 @@ TEST_CASE("An orderly stop completes the writes under way", "[quorum]") {
   CHECK_THAT(VerdictOn(cluster.Write(id, "1").status()), Contains("shutting_down not_applied"));
 }
 
-TEST_CASE("Beside an older release or transport, each call works or says what it needs", "[quorum]") {
+TEST_CASE("Beside an older release, each call works or says what it needs", "[quorum]") {
   AnyMemberCluster cluster;
-  const bool is_old = GENERATE(true, false);
-  if (is_old) cluster.level = kQuorumLevelMin;
-  cluster.rules.carries_repairs = is_old;
+  cluster.level = kQuorumLevelMin;
   cluster.Found();
   CHECK(cluster.Write(1, "1").ok());
-  CHECK((cluster.At(1).machine->last_time == absl::InfinitePast()) == is_old);
+  CHECK(cluster.At(1).machine->last_time == absl::InfinitePast());
   for (const absl::Status& refused :
-       {cluster.Write(2, "1").status(), cluster.Set(is_old ? 1 : 2, {1, 2}), cluster.Compare(1).status()})
-    CHECK_THAT(VerdictOn(refused),
-               Contains("unsupported_version not_applied") && Contains(is_old ? "upgrade" : "carries_repairs"));
+       {cluster.Write(2, "1").status(), cluster.Set(1, {1, 2}), cluster.Compare(1).status()})
+    CHECK_THAT(VerdictOn(refused), Contains("unsupported_version not_applied") && Contains("upgrade"));
   CHECK(cluster.rules.repetitions.empty());
 }
 

@@ -37,8 +37,6 @@ class DelayedLink final : public Transport {
     });
   }
   void Stop() override { inner_->Stop(); }
-  [[nodiscard]] bool carries_standing() const override { return true; }
-  [[nodiscard]] bool carries_repairs() const override { return true; }
 
  private:
   const std::shared_ptr<Transport> inner_;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/election_state.h"
 #include "quorate/limits.h"
 #include "quorate/quorum_recovery.h"
 #include "quorum/quorum_cluster.h"
@@ -55,9 +56,9 @@ class EmptyDisks : public QuorumCluster {
     storage.executors = &executors;
     const auto directory = DataDirectory::Open(storage).value();
     const auto store = directory->MakeElectionStateStore();
-    ElectionState state = store->Load().value().value();
+    ElectionState state = LoadElectionState(*store).value().value();
     state.standing = {};
-    REQUIRE(executors.Await<absl::Status>([&](auto done) { store->Store(state, std::move(done)); }).ok());
+    REQUIRE(executors.Await<absl::Status>([&](auto done) { StoreElectionState(*store, state, std::move(done)); }).ok());
   }
   std::vector<Voter> Seats(int count) {
     std::vector<Voter> voters;
@@ -223,7 +224,6 @@ TEST_CASE("A voter that answered before the founding completes a majority, altho
       if (asks || message.IsResponse()) inner_->Send(std::move(message));
     }
     void Stop() override { inner_->Stop(); }
-    [[nodiscard]] bool carries_standing() const override { return true; }
     bool asks = false;
 
    private:
@@ -257,29 +257,6 @@ TEST_CASE("An empty majority waits for the silent member", "[quorum]") {
   cluster.WriteToAll("1");
   cluster.CrashAll();
   cluster.Run({1, 2});
-  CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
-}
-
-TEST_CASE("An empty majority waits for the silent member also on a transport without the standing", "[quorum]") {
-  class Plain final : public Transport {
-   public:
-    explicit Plain(std::unique_ptr<Transport> inner) : inner_(std::move(inner)) {}
-    absl::Status Start(const TransportIdentity& self, PeerHandler* handler) override {
-      return inner_->Start(self, handler);
-    }
-    void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
-    void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
-    void Send(Message message) override { inner_->Send(std::move(message)); }
-    void Stop() override { inner_->Stop(); }
-
-   private:
-    const std::unique_ptr<Transport> inner_;
-  };
-  EmptyDisks cluster(3);
-  cluster.wrap_transport = [](std::unique_ptr<Transport> inner) { return std::make_unique<Plain>(std::move(inner)); };
-  cluster.Run({1, 2});
-  CHECK(cluster.StaysLeaderless());
-  cluster.Run({3});
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
 }
 

@@ -65,8 +65,6 @@ class MuffledCluster : public QuorumCluster {
         inner_->Send(std::move(message));
     }
     void Stop() override { inner_->Stop(); }
-    [[nodiscard]] bool carries_repairs() const override { return true; }
-    [[nodiscard]] bool carries_standing() const override { return true; }
 
    private:
     const std::unique_ptr<Transport> inner_;

@@ -25,7 +25,6 @@ class AnnouncesLevel final : public Transport {
   void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
   void Send(Message message) override { inner_->Send(std::move(message)); }
   void Stop() override { inner_->Stop(); }
-  [[nodiscard]] bool carries_standing() const override { return true; }
 
  private:
   const std::unique_ptr<Transport> inner_;

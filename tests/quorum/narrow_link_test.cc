@@ -34,8 +34,6 @@ class NarrowUplink final : public Transport {
     own_->waiting.emplace_back([this, message] { inner_->Send(message); });
   }
   void Stop() override { inner_->Stop(); }
-  [[nodiscard]] bool carries_standing() const override { return true; }
-  [[nodiscard]] bool carries_repairs() const override { return true; }
 
  private:
   const std::unique_ptr<Transport> inner_;

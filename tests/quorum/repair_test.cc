@@ -431,10 +431,10 @@ TEST_CASE("repair: a snapshot of several pieces is copied") {
   cluster.AwaitRepair(1);
 }
 
-// An application's transport that doesn't opt in, or else the way to peers that answer like release 0.3.
+// Empties the answers to a repair, so that no peer seems able to help.
 class TransportWithoutRepairs final : public Transport {
  public:
-  TransportWithoutRepairs(std::unique_ptr<Transport> inner, bool asks) : inner_(std::move(inner)), asks_(asks) {}
+  explicit TransportWithoutRepairs(std::unique_ptr<Transport> inner) : inner_(std::move(inner)) {}
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     return inner_->Start(identity, handler);
   }
@@ -445,20 +445,16 @@ class TransportWithoutRepairs final : public Transport {
     inner_->Send(std::move(message));
   }
   void Stop() override { inner_->Stop(); }
-  [[nodiscard]] bool carries_repairs() const override { return asks_; }
-  [[nodiscard]] bool carries_standing() const override { return inner_->carries_standing(); }
 
  private:
   const std::unique_ptr<Transport> inner_;
-  const bool asks_;
 };
 
-TEST_CASE("repair: where no copy can be asked for, only the last batch is fetched again (R-05)") {
-  const bool asks = GENERATE(false, true);
+TEST_CASE("repair: where no peer gives a copy, only the last batch is fetched again (R-05)") {
   RottingCluster cluster(3);
   cluster.CrashAll();
-  cluster.wrap_transport = [asks](std::unique_ptr<Transport> inner) {
-    return std::make_unique<TransportWithoutRepairs>(std::move(inner), asks);
+  cluster.wrap_transport = [](std::unique_ptr<Transport> inner) {
+    return std::make_unique<TransportWithoutRepairs>(std::move(inner));
   };
   cluster.Run(2);
   cluster.Run(3);
@@ -470,9 +466,9 @@ TEST_CASE("repair: where no copy can be asked for, only the last batch is fetche
   }
   SECTION("an earlier batch") {
     cluster.Flip(1, 4);
-    const absl::Status started = cluster.Start(1);
+    REQUIRE(cluster.Start(1).ok());
     cluster.Pass(absl::Seconds(2));
-    CHECK(ReasonOf(asks ? cluster.At(1).fault : started) == Reason::kCorruption);
+    CHECK(ReasonOf(cluster.At(1).fault) == Reason::kCorruption);
   }
 }
 

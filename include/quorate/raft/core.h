@@ -67,7 +67,7 @@ struct CoreConfig {
   size_t tail_cache_bytes = 8u << 20;
   // Enables the rules of quorate/history.h. The driver must then store ElectionState::standing, carry
   // Message::standing, and obey holds_proposals() and Effects::forget_applied.
-  bool keeps_history = false;
+  bool keeps_history = true;
   Founding founding = Founding::kMajority;
   // The snapshots of SnapshotTaken are of no use to followers. They get the one of OfferSnapshot instead.
   bool offers_on_demand = false;

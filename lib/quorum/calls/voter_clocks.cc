@@ -21,9 +21,7 @@ constexpr int kClockRoundsAwaited = 3;
 }  // namespace
 
 // The idle groups of a host send nothing.
-bool VoterClocks::IsUsed() const {
-  return context_.tenancy == nullptr && context_.options.may_vote && context_.dependencies.transport->carries_repairs();
-}
+bool VoterClocks::IsUsed() const { return context_.tenancy == nullptr && context_.options.may_vote; }
 
 bool VoterClocks::StampsMedian() const { return IsUsed() && context_.core->level().latest >= kAnyMemberLevel; }
 

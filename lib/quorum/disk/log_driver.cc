@@ -5,6 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/election_state.h"
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "quorum/apply/inline_executor.h"
@@ -14,12 +15,13 @@ namespace quorate::quorum {
 void LogDriver::Store(raft::Effects& effects) {
   if (!effects.log.empty()) PerformLogOperations(std::move(effects.log), effects.log_generation);
   if (effects.store.has_value()) {
-    context_.dependencies.election_state->Store(
-        effects.store->state, [this, sequence = effects.store->sequence](absl::Status stored) {
-          context_.RunUnlessStopped([this, sequence, stored = std::move(stored)] {
-            stored.ok() ? context_.core->ElectionStateStored(context_.Now(), sequence) : context_.halt(stored);
-          });
-        });
+    StoreElectionState(*context_.dependencies.election_state, effects.store->state,
+                       [this, sequence = effects.store->sequence](absl::Status stored) {
+                         context_.RunUnlessStopped([this, sequence, stored = std::move(stored)] {
+                           stored.ok() ? context_.core->ElectionStateStored(context_.Now(), sequence)
+                                       : context_.halt(stored);
+                         });
+                       });
   }
 }
 

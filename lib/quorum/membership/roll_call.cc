@@ -20,7 +20,6 @@ HealthProblem UnreachableVoter(QuorumOwner owner, NodeId self, const ReplicaKey&
 }
 
 bool RollCall::IsUnderstoodBy(NodeId peer) const {
-  if (!context_.dependencies.transport->carries_repairs()) return false;
   // An application's transport may announce no versions, and then the agreed level decides.
   const int16_t known = peers_.versions().Of(peer);
   if (IsQuorumOfNodes(context_.owner)) return std::max(known, peers_.versions().required()) >= kRollCallVersion;

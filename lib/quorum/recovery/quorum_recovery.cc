@@ -17,6 +17,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/awaited.h"
+#include "base/election_state.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/comparison/soundness.h"
@@ -158,7 +159,8 @@ class StoppedReplica {
     // The binding ends last, so that the replica refuses the new history while any of the old one is left.
     vote_.standing = {.blank = true, .heard_of_history = true};
     if (status.ok())
-      status = executors_.Await<absl::Status>([&](auto done) { election_->Store(vote_, std::move(done)); });
+      status =
+          executors_.Await<absl::Status>([&](auto done) { StoreElectionState(*election_, vote_, std::move(done)); });
     if (status.ok()) status = ForgetAcceptedLoss();
     if (!status.ok()) return status;
     return kept;
@@ -169,7 +171,7 @@ class StoppedReplica {
     has_own_log_ = own_log != nullptr;
     if (!has_own_log_) log_ = directory_->MakeLogStore();
     const std::unique_ptr<ElectionStateStore> votes = directory_->MakeElectionStateStore();
-    const absl::StatusOr<std::optional<ElectionState>> vote = votes->Load();
+    const absl::StatusOr<std::optional<ElectionState>> vote = LoadElectionState(*votes);
     if (!vote.ok()) return vote.status();
     absl::Status fits =
         storage::CheckKindOfLog(options_.files, options_.path, has_own_log_, vote->value_or(ElectionState()).standing);

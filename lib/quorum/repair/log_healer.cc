@@ -128,11 +128,7 @@ void LogHealer::Ask(const LogGap& gap) {
   if ((round_ + 1) % kRoundsPerSurvey == 0) jobs_.try_emplace(gap.begin);
   const std::vector<NodeId> voters = OtherVoters();
   for (const NodeId voter : voters) {
-    if (context_.dependencies.transport->carries_repairs()) {
-      link_.Ask(voter, {gap.begin, gap.end, LogPosition{core.EpochAt(gap.begin), gap.begin + 1}});
-    } else {
-      unable_.insert(voter);
-    }
+    link_.Ask(voter, {gap.begin, gap.end, LogPosition{core.EpochAt(gap.begin), gap.begin + 1}});
   }
   if (gap.begin < feed_.applied_end() && (round_ >= kRoundsForPeers || voters.empty())) snapshots_.Cover(gap.begin);
   if (awaited_.contains(gap.begin) && round_ >= kRoundsAsLeader) GiveWay(gap);

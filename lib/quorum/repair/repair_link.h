@@ -80,9 +80,6 @@ class RepairLink final : public PeerHandler {
   void OnPeerMessagePart(const PeerMessagePart& part) override { others_->OnPeerMessagePart(part); }
   void OnPeerDisconnected(NodeId peer) override { others_->OnPeerDisconnected(peer); }
   void OnPeerConnected(NodeId peer) override { others_->OnPeerConnected(peer); }
-  absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override {
-    return others_->OnPeerIntroduced(peer, quorate_version);
-  }
   absl::Status OnIntroduction(const PeerIntroduction& who) override { return others_->OnIntroduction(who); }
 
   Transport* const transport_;

@@ -42,7 +42,7 @@ bool StartRepair::IsPossible(const EngineContext& context, const StoreRecovery& 
   // M-47: the peers may have other records at the same positions.
   if (stores.election().standing.contradicted) return false;
   if (stores.lacks_prefix() && context.snapshots == nullptr) return false;
-  return context.dependencies.transport->carries_repairs() && !KnownAddresses(context.options, stores.log()).empty();
+  return !KnownAddresses(context.options, stores.log()).empty();
 }
 
 StartRepair::StartRepair(EngineContext& context, RepairLink& link, StoreRecovery stores, Done done)
@@ -122,8 +122,7 @@ void StartRepair::Receive(Message message) {
     if (!message.IsResponse()) return;
     std::optional<RepairResponse> response = RepairResponseIn(message);
     const ElectionState own = stores_.election();
-    const bool is_undecided = own.standing.history.is_zero() &&
-                              (own.standing.blank || !context_.dependencies.election_state->keeps_standing());
+    const bool is_undecided = own.standing.history.is_zero() && own.standing.blank;
     if (!response.has_value() ||
         response->IsForeign(is_undecided ? response->history : own.standing.history, own.epoch)) {
       return OnUnableToHelp(message.from.id);

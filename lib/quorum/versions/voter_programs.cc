@@ -128,8 +128,7 @@ std::set<NodeId> VoterPrograms::OtherVoters() const {
 }
 
 bool VoterPrograms::Understands(NodeId peer) const {
-  return context_.dependencies.transport->carries_repairs() &&
-         std::max(peers_.versions().Of(peer), context_.core->level().latest) >= kVersionsLevel;
+  return std::max(peers_.versions().Of(peer), context_.core->level().latest) >= kVersionsLevel;
 }
 
 void VoterPrograms::OnConnected(NodeId peer) {
@@ -289,7 +288,6 @@ std::string VoterPrograms::FindObstacle() const {
     const std::string node = absl::StrCat("node ", peer.value());
     if (stance == Stance::kLacks) return node + " runs a program that lacks it";
     if (stance == Stance::kHolds) return node + " holds it with migrations_max";
-    if (!context_.dependencies.transport->carries_repairs()) return "it needs Transport::carries_repairs";
     return node + " hasn't said yet whether it has it";
   }
   if (context_.core->level().committed < kVersionsLevel)

@@ -136,8 +136,6 @@ class Network::PeerTransport final : public Transport {
     relay_->set_handler(handler);
     return relay_->transport().Start(identity, relay_.get());
   }
-  [[nodiscard]] bool carries_standing() const override { return true; }
-  [[nodiscard]] bool carries_repairs() const override { return true; }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override {
     if (relay_ != nullptr) relay_->transport().SetPeer(peer, endpoint);
   }

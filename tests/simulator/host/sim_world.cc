@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "base/election_state.h"
 #include "base/file_errors.h"
 #include "quorate/status.h"
 #include "testing/simulator/hooks.h"
@@ -285,7 +286,7 @@ void World::OnGroupEvent(int host, const GroupEvent& event) {
 void World::CheckVote(int host, int group, uint32_t generation) {
   const absl::StatusOr<GroupCatalog::Stores> stores = hosts[host].host->catalog().TakeStores(groups[group].id);
   if (!stores.ok()) return;
-  const Epoch stored = stores->votes->Load().value_or(std::nullopt).value_or(ElectionState()).epoch;
+  const Epoch stored = LoadElectionState(*stores->votes).value_or(std::nullopt).value_or(ElectionState()).epoch;
   const Epoch led = groups[group].stories[generation].led[stores->definition.directory];
   if (stored < led)
     Fail(absl::StrCat("host ", host, " has forgotten its vote of epoch ", led.value(), " in group ", group));
