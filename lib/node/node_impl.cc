@@ -217,7 +217,7 @@ void NodeImpl::MakeEngine(std::unique_ptr<Transport> transport) {
   auto engine = std::make_unique<quorum::Engine>(std::move(options), std::move(quorum), &applier_);
   applier_.Attach(engine.get(), active_controller_.decided(), active_controller_.doubted());
   engine->versions().set_own(kQuorateVersionMax);
-  engine->versions().KeepToLevel();
+  engine->versions().set_floor(kQuorateVersionMin);
   engine->SetOwner(options_.is_broker ? QuorumOwner::kBroker : QuorumOwner::kController);
   if (lacks_metadata_) engine->HearOfHistory();
   if (dependencies_.member != nullptr) engine->HeedObservers();

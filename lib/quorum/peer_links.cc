@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -28,6 +27,12 @@ absl::Status PeerVersions::Introduce(const PeerIntroduction& who) {
   }
   if (refuses_connections_.load(std::memory_order_relaxed)) {
     if (absl::Status knows = CheckQuorumLevel(peer, who.incarnation); !knows.ok()) return knows;
+  }
+  if (who.quorate_version < floor_) {
+    return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                     absl::StrCat("node ", peer.value(), " knows quorate.version up to ", who.quorate_version,
+                                  ", but this release needs ", floor_,
+                                  ": stop all processes and start them with this release, or upgrade to 1.1 first"));
   }
   const int16_t required = required_.load(std::memory_order_relaxed);
   if (who.quorate_version >= required) return absl::OkStatus();
@@ -133,11 +138,7 @@ void PeerLinks::Send(raft::Effects& effects) {
       context_.dependencies.transport->ForgetPeer(peer.id);
     }
   }
-  for (Message& message : effects.send) {
-    auto* const fetch = std::get_if<FetchRequest>(&message.body);
-    if (fetch != nullptr && versions_.IsHeldAtLevelZero()) fetch->busy = false;
-    context_.dependencies.transport->Send(std::move(message));
-  }
+  for (Message& message : effects.send) context_.dependencies.transport->Send(std::move(message));
 }
 
 HostVersion PeerLinks::FindLowestHostVersion() const {

@@ -50,9 +50,8 @@ class PeerVersions {
   }
   // Fails if this process has announced less than the quorum's level.
   [[nodiscard]] absl::Status CheckQuorumLevel(NodeId peer, const IncarnationId& process) const;
-  // For a host whose level is a promise: at level 0, it sends only what release 0.1 knows. Call it before the start.
-  void KeepToLevel() { keeps_to_level_ = true; }
-  [[nodiscard]] bool IsHeldAtLevelZero() const { return keeps_to_level_ && required() == 0; }
+  // The level of the oldest release that forms a cluster with this one. Set it before the transport starts.
+  void set_floor(int16_t version) { floor_ = version; }
 
   // Records the peer's versions. Fails if the peer is too old to be a member of this cluster.
   absl::Status Introduce(const PeerIntroduction& who);
@@ -70,7 +69,7 @@ class PeerVersions {
   };
 
   int16_t own_ = 0;
-  bool keeps_to_level_ = false;
+  int16_t floor_ = 0;
   std::atomic<int16_t> required_{0};
   std::atomic<int16_t> quorum_level_{0};
   std::atomic<bool> refuses_connections_{false};
