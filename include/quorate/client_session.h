@@ -31,7 +31,7 @@
 
 namespace quorate {
 
-// Identifies a session. Treat it as opaque: from quorum level 3 on, `offset` is a random number and no place in the
+// Identifies a session. Treat it as opaque: `offset` is a random number and no place in the
 // log.
 struct SessionId {
   Epoch epoch = {};

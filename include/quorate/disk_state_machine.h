@@ -43,7 +43,7 @@ struct DatabaseProgram {
   std::vector<std::string> migrations = {};  // changes of the schema, oldest first; a later release only adds to them
   std::string release = {};                  // such as "SQLite 3.40.1"; health notes a voter that has another
   // The program began without migrations, and still works before the first. A quorum without writes then serves while
-  // that one is held, or its level is too low.
+  // that one is held.
   bool works_unmigrated = false;
 };
 

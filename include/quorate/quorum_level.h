@@ -6,10 +6,10 @@
 //
 // To keep a rollback possible, hold the level on every voter:
 //
-//   options.level_max = 1;   // QuorumOptions or QuorumHostOptions: release 0.4 can still take part
+//   options.level_max = 6;   // QuorumOptions or QuorumHostOptions: release 1.1 can still take part
 //
-// Each group of a QuorumHost has its own level. A Node has the feature quorate.version instead, and your own records
-// have quorate/host_version.h. docs/manual/upgrade.md has the steps.
+// Each group of a QuorumHost has its own level. The level of a Node's quorum follows the feature quorate.version, and
+// your own records have quorate/host_version.h. docs/manual/upgrade.md has the steps.
 #ifndef QUORATE_QUORUM_LEVEL_H_
 #define QUORATE_QUORUM_LEVEL_H_
 
@@ -19,7 +19,8 @@
 
 namespace quorate {
 
-inline constexpr int16_t kQuorumLevelMin = 1;  // of a quorum whose level has never risen, as under release 0.4
+// That of release 1.1. A leader raises an older quorum to it at once, and a peer that doesn't know it is refused.
+inline constexpr int16_t kQuorumLevelMin = 6;
 inline constexpr int16_t kQuorumLevelMax = 7;  // the highest that this release knows
 
 }  // namespace quorate

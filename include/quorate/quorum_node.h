@@ -90,6 +90,7 @@ struct QuorumOptions {
   // others join empty, and copy its state. Unset it once this node has been ready.
   bool existing_state = false;
   // This node raises the quorum's level no higher (quorate/quorum_level.h). It doesn't lower a level that has risen.
+  // A value below kQuorumLevelMin counts as that, with a warning.
   int level_max = kQuorumLevelMax;
   // The leader shows it each record before it appends it. An error or an exception refuses the whole proposal with
   // kInvalidArgument. It runs on any thread, also beside Apply, and holds up the node: let it be a quick function of
@@ -195,7 +196,8 @@ struct QuorumDescription {
   std::string not_ready = {};
   uint8_t priority = kPriorityDefault;  // from the options or SetPriority
   bool asleep = false;                  // an idle group of a QuorumHost, which sends nothing
-  // The level that this node knows to be committed (quorate/quorum_level.h); 0 from a Node or an AdminClient.
+  // The level that this node knows to be committed (quorate/quorum_level.h). It is 0 from an AdminClient, and from a
+  // Node below quorate.version 13.
   int16_t level = 0;
   // All that is wrong with this member, worst first (docs/manual/running-a-service.md). Empty from an AdminClient.
   std::vector<HealthProblem> problems = {};

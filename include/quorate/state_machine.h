@@ -37,7 +37,7 @@ struct CommittedRecord {
   // remembers the answer. Never let the state depend on whether it is null: the other nodes may see null.
   std::string* result = nullptr;
   // When the leader appended the record, in whole milliseconds. It is the same on all members, and never falls along
-  // the log. InfinitePast until the quorum has a time, which needs level 3 (quorate/quorum_level.h).
+  // the log. InfinitePast until the quorum has a time, and for the records from before its level 3.
   absl::Time time = absl::InfinitePast();
   // Leave an error here to refuse the record: its call then fails with kRefused, and that code and message. Every
   // member must refuse the same records, and a refused one must change nothing. A node never passes null.

@@ -24,7 +24,7 @@ struct WriteOptions {
   // The record makes the state smaller, so it may use QuorumOptions::disk_reserve_bytes.
   bool frees_space = false;
   // Above 0: the write fails with kUnsupportedVersion unless the programs of all voters can read records of that
-  // version (quorate/host_version.h). A ClusterMember and a ProposalClient need quorum level 4 for it.
+  // version (quorate/host_version.h).
   int32_t host_version = 0;
 
   // Only a QuorumMember takes the next two. Calls by key and a ProposalClient refuse them with kInvalidArgument.

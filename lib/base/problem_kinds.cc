@@ -211,6 +211,7 @@ constexpr ProblemKind kOfQuorums[] = {
      "Let while_leading return when its context ends. Restart this process if it doesn't return"},
     {"releases_differ", kWarning, kNothing,
      "Run one release on all members, because two may refuse different records. Then compare the replicas."},
+    {"peer_too_old", kNotice, kNothing, "Upgrade that process as the message says, or stop it"},
     {"settings_differ", kWarning, kNothing,
      "Give all members the same settings, and change a pragma by a migration. Then compare the replicas."},
     {"members_outdated", kWarning, kNothing,
@@ -257,8 +258,8 @@ constexpr NamesOnNode kNamesOnNode[] = {
 };
 // No release has reported these under another name.
 constexpr absl::string_view kSameOnNode[] = {
-    "clock_wrong",   "stopping",          "replicas_copying", "host_down",       "draining",       "overloaded",
-    "log_unbounded", "migration_blocked", "migration_failed", "releases_differ", "settings_differ"};
+    "clock_wrong",   "stopping",          "replicas_copying", "host_down",       "draining",        "overloaded",
+    "log_unbounded", "migration_blocked", "migration_failed", "releases_differ", "settings_differ", "peer_too_old"};
 
 constexpr absl::string_view kOfOwnCopies[] = {"replica_behind", "raft_replica_failed", "raft_replica_hangs"};
 constexpr absl::string_view kSharedByNodes[] = {

@@ -24,10 +24,6 @@
 
 namespace quorate {
 
-// The quorum level, and the quorate.version, from which a peer answers.
-inline constexpr int16_t kRollCallLevel = 4;
-inline constexpr int16_t kRollCallVersion = 12;
-
 // The kind of problem that stands for an answer until it has come.
 inline constexpr char kSilentProblem[] = "voter_silent";
 

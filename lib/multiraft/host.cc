@@ -15,6 +15,7 @@
 #include "quorate/status.h"
 #include "quorum/engine.h"
 #include "quorum/guarded.h"
+#include "quorum/versions/level_floor.h"
 #include "raft/probes.h"
 #include "service/member/safe_start.h"
 #include "storage/directory_hold.h"
@@ -139,6 +140,7 @@ Host::Host(Parts parts, std::unique_ptr<DataDirectory> directory)
               options_.log_sink.get(),
               this,
               &crew_}) {
+  quorum::WarnOfLowHold(options_.level_max, options_.log_sink.get());
   ports_.links = &links_;
   ports_.memory = &memory_;
   ports_.budget = &budget_;
@@ -146,7 +148,6 @@ Host::Host(Parts parts, std::unique_ptr<DataDirectory> directory)
   ports_.room = &room_;
   ports_.pace = &pace_;
   ports_.relief = &sender_;
-  ports_.least_level = parts_.least_level;
   ports_.owner = parts_.owner.kind;
   ports_.on_removed = [this](ClusterId group, DirectoryId replica, bool is_displaced) {
     if (is_displaced) catalog_.NoteDisplaced(replica);
@@ -238,7 +239,7 @@ absl::Status Host::CompleteOptions(const Definition& definition, QuorumOptions* 
   options->auto_join = definition.origin == Definition::Origin::kRestored && options->may_vote;
   // M-200: founders that are named by their disks can't be confused with later replicas, so a majority will do.
   options->founding = definition.directory == disk() ? Founding::kMajority : Founding::kAll;
-  options->level_max = std::min(options->level_max, options_.level_max);
+  options->level_max = std::min(options->level_max, std::max<int>(options_.level_max, kQuorumLevelMin));
   LengthenDefaults(&options->timeouts);
   // Another program may have taken the disk since it was measured, so a push must fit well into a small reserve.
   if (const uint64_t reserve = options_.disk_reserve_bytes.value_or(0); reserve > 0) {

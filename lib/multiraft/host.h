@@ -46,7 +46,6 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
     std::vector<Voter> members = {};
     std::unique_ptr<Transport> transport = {};
     Random* random = nullptr;
-    int16_t least_level = 0;  // every host that can ever have one of the groups knows it
     std::function<void(const absl::Status&)> on_disk_failed = {};  // must not block
     GroupsOwner owner = {};
   };

@@ -326,9 +326,6 @@ std::vector<std::string> FindLimitFaults(const QuorumHostOptions& options) {
     problems.push_back(
         absl::StrCat("host_timeout is ", absl::FormatDuration(options.host_timeout), ", allowed are 50ms to 1h"));
   }
-  if (options.level_max < kQuorumLevelMin) {
-    problems.push_back(absl::StrCat("level_max is ", options.level_max, ", levels start at ", kQuorumLevelMin));
-  }
   return problems;
 }
 

@@ -395,6 +395,8 @@ absl::Status NodeImpl::Serve() {
 
 void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   engine_->versions().Require(image->quorate_version());
+  // Not before, because nodes of release 1.1 expect no level, and a held version must leave their data as they are.
+  if (image->quorate_version() >= kQuorateVersionSafeDefaults) engine_->level_gate().Grant(quorum::kQuorumLevelOfNodes);
   access_.OnImage(*image, delta);
   active_controller_.SetRecoveryDue(applier_.recovery_due());
   const bool is_superseded = applier_.PredatesRecovery(*image);

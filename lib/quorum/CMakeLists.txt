@@ -1,6 +1,6 @@
 quorate_room(quorum
   SOURCES calls/calls.cc apply/catch_up.cc health/observed_problems.cc apply/commit_feed.cc engine.cc engine_context.cc
-          health/health.cc host_node.cc versions/host_version.cc versions/level_gate.cc disk/log_driver.cc
+          health/health.cc host_node.cc versions/host_version.cc versions/level_floor.cc versions/level_gate.cc disk/log_driver.cc
           membership/member_survey.cc peer_links.cc pending.cc calls/pending_reads.cc quorum_node.cc recover.cc
           snapshots/snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc calls/session_table.cc
           watchers.cc apply/local_call.cc calls/early_calls.cc apply/read_watch.cc comparison/soundness.cc

@@ -256,7 +256,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
 void Engine::Propose(Proposal proposal, ProposalDone done) {
   context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
     const bool may_reach_core = proposal.host_version > 0;
-    calls_.Propose(std::move(proposal), std::move(done), IsActiveLeader());
+    calls_.Propose(std::move(proposal), std::move(done));
     if (!may_reach_core) SkipFlushIfOnlyQueued();
   });
 }

@@ -227,7 +227,7 @@ class Engine final {
   Health health_{context_, peers_};
   MemberSurvey survey_{context_};
   LogDriver log_{context_};
-  Calls calls_{context_, peers_, health_, log_};
+  Calls calls_{context_, peers_, level_gate_, health_, log_};
   CommitFeed feed_{context_, snapshot_schedule_, calls_};
   ReadWatch read_watch_{context_, feed_};
   CatchUp catch_up_{context_, feed_};

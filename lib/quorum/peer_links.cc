@@ -9,6 +9,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/apply/inline_executor.h"
+#include "quorum/versions/level_floor.h"
 #include "raft/probes.h"
 
 namespace quorate::quorum {
@@ -52,9 +53,11 @@ absl::Status PeerVersions::CheckQuorumLevel(NodeId peer, const IncarnationId& pr
   if (least_announced() >= level) return absl::OkStatus();
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto it = known_.find(peer);
-  const int16_t announced = it == known_.end() || it->second.process != process ? int16_t{0} : it->second.quorate;
-  // The level rises unasked, so it spares a peer that announces none: an application's transport may not carry it.
-  if (announced == 0 || announced >= level) return absl::OkStatus();
+  // Only a node's latest process is remembered.
+  if (it == known_.end() || it->second.process != process) return absl::OkStatus();
+  const int16_t announced = it->second.quorate;
+  if (announced >= level) return absl::OkStatus();
+  if (announced < kQuorumLevelMin) return CheckLevelFloor(peer, announced);
   return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
                    absl::StrCat("node ", peer.value(), " knows levels up to ", announced,
                                 ", and this quorum is at level ", level, ": start it with a newer release"));
@@ -71,11 +74,23 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
 bool PeerLinks::Admits(const Message& message) {
   const absl::Status knows = versions_.CheckQuorumLevel(message.from.id, message.from_incarnation);
   if (knows.ok() || raft::KindOfProbe(message) == raft::ProbeKind::kHistoryCheck) return true;
+  ReportRefusal(message.from.id, knows);
+  return false;
+}
+
+absl::Status PeerLinks::OnIntroduction(const PeerIntroduction& who) {
+  absl::Status refusal = versions_.Introduce(who);
+  if (!refusal.ok()) context_.RunUnlessStopped([this, peer = who.peer.id, refusal] { ReportRefusal(peer, refusal); });
+  return refusal;
+}
+
+void PeerLinks::ReportRefusal(NodeId peer, const absl::Status& why) {
   refused_peers_.Holds(context_.Now(), [&](absl::string_view lasts) {
     context_.Log(LogLevel::kWarning, "quorum",
-                 absl::StrCat("event=replica_refused cause=\"", knows.message(), "\"", lasts));
+                 absl::StrCat("event=replica_refused cause=\"", why.message(), "\"", lasts));
   });
-  return false;
+  refusals_.Note(context_.Now(), MakeProblem("peer_too_old", std::string(why.message())), /*subject=*/{},
+                 [this, peer, refused = versions_.Of(peer)] { return versions_.Of(peer) <= refused; });
 }
 
 void PeerLinks::OnMessage(Message message) {

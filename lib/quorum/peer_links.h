@@ -13,11 +13,13 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "base/lasting_condition.h"
+#include "base/recent_problems.h"
 #include "quorate/host_version.h"
 #include "quorate/transport.h"
 #include "quorate/types.h"
@@ -106,6 +108,7 @@ class PeerLinks final : public PeerHandler {
   [[nodiscard]] absl::Status CheckReaders(int32_t host_version) const;
   [[nodiscard]] LeastVersion FindLeastVersion() const;
   [[nodiscard]] bool IsConnected(NodeId peer) const { return connected_.contains(peer); }
+  [[nodiscard]] std::vector<HealthProblem> Problems() const { return refusals_.List(context_.Now()); }
   PeerVersions& versions() { return versions_; }
 
  private:
@@ -114,9 +117,10 @@ class PeerLinks final : public PeerHandler {
   void OnPeerMessagePart(const PeerMessagePart& part) override;
   void OnPeerDisconnected(NodeId peer) override;
   void OnPeerConnected(NodeId peer) override;
-  absl::Status OnIntroduction(const PeerIntroduction& who) override { return versions_.Introduce(who); }
+  absl::Status OnIntroduction(const PeerIntroduction& who) override;
 
   bool Admits(const Message& message);
+  void ReportRefusal(NodeId peer, const absl::Status& why);
   void LogPeer(absl::string_view event, NodeId peer, absl::string_view lasts) const;
 
   EngineContext& context_;
@@ -126,6 +130,7 @@ class PeerLinks final : public PeerHandler {
   std::set<NodeId> connected_;  // peers that we have a connection to
   std::map<NodeId, LastingCondition> lost_peers_;
   LastingCondition refused_peers_;
+  RecentProblems refusals_;
   PeerVersions versions_;  // thread-safe
 };
 

@@ -128,9 +128,6 @@ absl::Status ValidateOptions(const QuorumOptions& options) {
   if (options.migrations_max < 0) {
     problems.push_back(absl::StrCat("migrations_max is ", options.migrations_max, ", it must not be negative"));
   }
-  if (options.level_max < kQuorumLevelMin) {
-    problems.push_back(absl::StrCat("level_max is ", options.level_max, ", levels start at ", kQuorumLevelMin));
-  }
   if (options.sessions_max == 0 || options.sessions_max > limits::kSessionsMax) {
     problems.push_back(
         absl::StrCat("sessions_max is ", options.sessions_max, ", allowed are 1 to ", limits::kSessionsMax));

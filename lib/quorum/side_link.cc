@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 
 namespace quorate::quorum {
@@ -27,19 +26,6 @@ SideResult TakeSideResult(ByteReader* in) {
 
 absl::Status MalformedCall() {
   return MakeError(Reason::kCorruption, Outcome::kUnknown, "a call between two members arrived malformed");
-}
-
-absl::Status SideLink::Reaches(NodeId peer) const {
-  if (context_.core->level().latest >= kAnyMemberLevel) return absl::OkStatus();
-  // A message leaves no trace that a rollback would meet, so it needs only its receiver to know the level.
-  const int16_t known = peers_.IsConnected(peer) ? peers_.versions().Of(peer) : int16_t{0};
-  if (known >= kAnyMemberLevel) return absl::OkStatus();
-  if (known == 0) {
-    return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
-                     absl::StrCat("node ", peer.value(), " isn't connected, or announces no level"));
-  }
-  return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                   absl::StrCat("this call needs node ", peer.value(), ", which runs an older release: upgrade it"));
 }
 
 Bytes SideLink::Wrap(SideTopic topic, absl::string_view bytes) const {

@@ -1,7 +1,7 @@
 // File: quorum/side_link.h
 //
-// The messages of level 3, and their way past the Raft core. They travel in a probe's opaque bytes, so every transport
-// that carries repairs carries them too (docs/internals/formats/side-messages.md).
+// The members' own messages, and their way past the Raft core. They travel in a probe's opaque bytes
+// (docs/internals/formats/side-messages.md).
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_SIDE_LINK_H_
@@ -19,9 +19,6 @@
 #include "raft/probes.h"
 
 namespace quorate::quorum {
-
-// The level that has side messages, the time in records and the note of SetVoters.
-inline constexpr int16_t kAnyMemberLevel = 3;
 
 using raft::SideTopic;
 
@@ -50,12 +47,9 @@ absl::Status MalformedCall();
 
 class SideLink {
  public:
-  SideLink(EngineContext& context, PeerLinks& peers, RepairLink& link)
-      : context_(context), peers_(peers), link_(link) {}
+  explicit SideLink(RepairLink& link) : link_(link) {}
 
   void SetHistory(HistoryId history) { history_ = history; }
-  // OK if `peer` understands side messages, kUnsupportedVersion if it doesn't, and kUnreachable until that is known.
-  [[nodiscard]] absl::Status Reaches(NodeId peer) const;
   void Ask(NodeId peer, SideTopic topic, absl::string_view bytes);
   void Answer(const SidePeer& peer, SideTopic topic, absl::string_view bytes);
   // Returns nullopt for a message of another quorum or history, and for an answer to an earlier process.
@@ -64,8 +58,6 @@ class SideLink {
  private:
   [[nodiscard]] Bytes Wrap(SideTopic topic, absl::string_view bytes) const;
 
-  EngineContext& context_;
-  PeerLinks& peers_;
   RepairLink& link_;
   HistoryId history_;
 };

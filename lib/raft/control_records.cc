@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/little_endian.h"
 #include "quorate/limits.h"
-#include "quorate/quorum_level.h"
 #include "quorate/status.h"
 #include "raft/quorum_notes.h"
 
@@ -146,7 +145,7 @@ uint16_t TypeOf(const LeaderChange&) { return kLeaderChangeType; }
 uint16_t TypeOf(const KRaftVersion&) { return kKRaftVersionType; }
 // Release 0.4 would overlook the level's note, but stops at a type that it doesn't know (M-51).
 uint16_t TypeOf(const VotersRecord& record) {
-  return NotesIn(record.removed).level > kQuorumLevelMin ? kVotersAtLevelType : kVotersType;
+  return NotesIn(record.removed).level > 1 ? kVotersAtLevelType : kVotersType;
 }
 
 }  // namespace

@@ -212,7 +212,7 @@ class ProposalClientImpl final : public ProposalClient {
   uint64_t stall_answered_ = 0;  // guarded by mutex_
   Instant stall_since_;          // guarded by mutex_
 
-  quorum::WriteSession session_{quorum::WriteSession::Caller::kRemote};  // guarded by mutex_
+  quorum::WriteSession session_;            // guarded by mutex_
   Instant sends_at_ = Instant::Infinite();  // guarded by mutex_; of the earliest timer for SendWrites
   size_t returning_ = 0;  // guarded by mutex_; callers whose writes have ended, and who haven't written again
   std::optional<Instant> returns_end_;  // guarded by mutex_; of the wait for them, once the first is back

@@ -30,9 +30,8 @@ constexpr absl::Duration kExpiryTick = absl::Milliseconds(20);
 // What clients that still read get to hear, beyond the grace, before their streams are cut.
 constexpr absl::Duration kFarewell = absl::Milliseconds(200);
 
-// From this level on, every member runs release 0.5 or later.
-constexpr int16_t kClusterNameLevel = 3;
-// Likewise release 2.0. An earlier one would end the stream at a request that names a history.
+// From this level on, every member runs release 2.0 or later. Release 1.1 would end the stream at a request that names
+// a history.
 constexpr int16_t kHistoryNameLevel = 7;
 // A quorum may stay below that level for long.
 constexpr absl::Duration kLevelPause = absl::Seconds(1);
@@ -278,7 +277,7 @@ void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view 
     if (!result.ok()) result = AsErrorOfForwarder(result.status(), names_epoch);
     self->Finish(id, std::move(result), /*forwarded=*/true);
   };
-  // On a plain connection this member is anonymous itself, and the leader may be of an earlier release.
+  // On a plain connection this member is anonymous itself.
   if (!options_.tls.has_value()) proposer = {};
   const std::vector<absl::string_view> records(submission.records.begin(), submission.records.end());
   if (link != nullptr &&
@@ -304,11 +303,9 @@ void ServiceCore::LearnClusterName() {
   const QuorumDescription quorum = options_.node->Describe();
   gate_.Leave();
   const std::lock_guard<std::mutex> lock(mutex_);
-  const bool is_known = quorum.level >= kClusterNameLevel;
-  if (is_known) upstream_group_ = GroupInCluster(options_.group, quorum.cluster_id);
+  upstream_group_ = GroupInCluster(options_.group, quorum.cluster_id);
   if (quorum.level >= kHistoryNameLevel) upstream_history_ = IdentityIn(quorum).history;
-  const absl::Duration pause = is_known ? kLevelPause : kDialPause;
-  ask_level_at_ = upstream_history_ != 0 ? Instant::Infinite() : options_.clock->Now() + pause;
+  ask_level_at_ = upstream_history_ != 0 ? Instant::Infinite() : options_.clock->Now() + kLevelPause;
 }
 
 std::shared_ptr<ProposalLink> ServiceCore::LinkTo(NodeId id, const Endpoint& leader) {

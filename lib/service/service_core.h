@@ -130,7 +130,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   std::shared_ptr<ProposalLink> LinkTo(NodeId id, const Endpoint& leader);
   // Makes the next proposal open another stream, and so look the leader's name up again.
   void Doubt(const ProposalLink* link);
-  // Lets new streams name the cluster and the history, once the level shows that every leader knows those.
+  // Lets new streams name the cluster, and also the history once the level shows that every leader knows that.
   void LearnClusterName();
   // Ends the proposals that wait at a leader which has been replaced (M-80).
   void LeaveReplacedLeaders();

@@ -90,7 +90,7 @@ TEST_CASE("Side messages keep their bytes, their kind and their topics' numbers"
   LastSent wire;
   quorum::RepairLink link(&wire, &peers, nullptr);
   REQUIRE(link.Start(kProber).ok());
-  quorum::SideLink side(context, peers, link);
+  quorum::SideLink side(link);
   side.SetHistory(HistoryId(Uuid(8, 9)));
   for (const auto& [topic, number] : {std::pair{SideTopic::kCalls, "01"},
                                       {SideTopic::kClock, "02"},

@@ -28,7 +28,6 @@
 namespace quorate::raft_topics {
 namespace {
 
-constexpr int16_t kFirstLevelOfTopics = 3;  // the quorum level of the first release with such topics
 constexpr size_t kWorkerThreads = 2;
 constexpr absl::Duration kPlaneTick = absl::Milliseconds(100);
 constexpr uint64_t kTicksPerUpkeep = 5;
@@ -270,7 +269,6 @@ absl::Status HostedPlane::Open(Parts parts) {
                               .members = {{{parts.self}, {parts.address}}},
                               .transport = std::move(parts.transport),
                               .random = parts.random,
-                              .least_level = kFirstLevelOfTopics,
                               .owner = AsOwner()};
   if (absl::Status prepared = PrepareHost(parts, &host); !prepared.ok()) return prepared;
   context_.self = parts.self;

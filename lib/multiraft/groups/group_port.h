@@ -51,7 +51,6 @@ class Ports {
   PeerRoom* room = nullptr;
   const Pace* pace = nullptr;
   Executor* relief = nullptr;
-  int16_t least_level = 0;
   QuorumOwner owner = QuorumOwner::kHost;
   quorum::QuorumMetrics* metrics = nullptr;
   std::function<void(ClusterId, DirectoryId, bool is_displaced)> on_removed;
@@ -116,7 +115,6 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] bool is_crowded() const override;
   quorum::QuorumMetrics& metrics_of_host() override { return *ports_.metrics; }
   [[nodiscard]] int16_t LevelOfHosts() const override { return ports_.links->LevelOfAll(); }
-  [[nodiscard]] int16_t LeastLevel() const override { return ports_.least_level; }
   void AwaitTurn(NodeId peer, absl::AnyInvocable<void(Turn) &&> go) override;
   size_t PushRoom(NodeId peer) override;
   [[nodiscard]] bool IsHostDown(NodeId peer) const override {

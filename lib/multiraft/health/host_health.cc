@@ -11,6 +11,7 @@
 #include "base/metrics_builder.h"
 #include "base/probes.h"
 #include "quorum/engine.h"
+#include "quorum/versions/level_floor.h"
 
 namespace quorate::multiraft {
 namespace {
@@ -79,6 +80,9 @@ std::vector<HealthProblem> HostSurvey::Observe(const HostDescription& host) cons
     // The groups that need this host report their voter.
     problems.push_back(MakeProblem(
         owner, "host_down", absl::StrCat("host ", peer.id.value(), " at ", peer.endpoint.Address(), " is down")));
+    const absl::Status refusal = quorum::CheckLevelFloor(peer.id, peer.known_level);
+    if (peer.known_level > 0 && !refusal.ok())
+      problems.push_back(MakeProblem(owner, "peer_too_old", std::string(refusal.message())));
   }
   if (host.draining) problems.push_back(MakeProblem(owner, "draining", "this host hands its leaderships over"));
   if (std::optional<HealthProblem> clock = parts_.roll->CheckClock(*parts_.options->storage.clock))

@@ -8,6 +8,7 @@
 #include "base/send_scope.h"
 #include "base/voter_check.h"
 #include "quorate/limits.h"
+#include "quorum/versions/level_floor.h"
 
 namespace quorate::multiraft {
 namespace {
@@ -148,11 +149,17 @@ std::vector<PeerHostStatus> HostLinks::Describe() const {
 }
 
 // Both hosts dial, so a host that this one doesn't know yet introduces itself again before its link is up.
-absl::Status HostLinks::OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) {
+absl::Status HostLinks::OnIntroduction(const PeerIntroduction& who) {
+  absl::Status refusal = quorum::CheckLevelFloor(who.peer.id, who.quorate_version);
+  const int16_t level = std::max<int16_t>(who.quorate_version, 1);  // 0 would say that it hasn't connected
   const MutexLock lock(mutex_);
-  const auto link = links_.find(peer.id);
-  if (link != links_.end()) link->second.level = std::max(quorate_version, kQuorumLevelMin);  // release 0.4 says 0
-  return absl::OkStatus();
+  const auto link = links_.find(who.peer.id);
+  if (link != links_.end() && std::exchange(link->second.level, level) != level && !refusal.ok()) {
+    parts_.log_sink->Write(
+        LogLevel::kWarning, "multiraft",
+        absl::StrCat("event=host_refused host=", who.peer.id.value(), " cause=\"", refusal.message(), "\""));
+  }
+  return refusal;
 }
 
 int16_t HostLinks::LevelOfAll() const {

@@ -12,11 +12,13 @@
 #include "quorum/calls/gathering.h"
 #include "quorum/calls/refusals.h"
 #include "quorum/comparison/digest_orders.h"
-#include "quorum/side_link.h"
 #include "raft/control_records.h"
 
 namespace quorate::quorum {
 namespace {
+
+// Old logs have records from before this quorum level, and those have no time.
+constexpr int16_t kRecordTimeLevel = 3;
 
 // The host's source, on the snapshot thread: its calls are known as the host's code, like all others. The records of
 // the client sessions go first. `source` may be null.
@@ -104,7 +106,7 @@ int16_t Applier::LevelAfter(const Batch& batch) const {
 // function of the log. Before that record they store the last stamp, as earlier releases do.
 void Applier::AdvanceTime(const Batch& batch) {
   const int64_t stamp_ms = batch.header().append_time_ms;
-  added_time_ms_ = level_ >= kAnyMemberLevel ? std::max(added_time_ms_, stamp_ms) : stamp_ms;
+  added_time_ms_ = level_ >= kRecordTimeLevel ? std::max(added_time_ms_, stamp_ms) : stamp_ms;
   level_ = LevelAfter(batch);
 }
 
@@ -143,7 +145,6 @@ absl::Status Applier::Pass(const Batch& batch) {
 absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting) {
   const absl::StatusOr<std::vector<LoggedProposal>> proposals = DecodeSessionBatch(batch);
   if (!proposals.ok()) return proposals.status();
-  parts_.owner->SessionsAreUsed();
   if (waiting != nullptr) waiting->results.resize(batch.record_count());
   size_t skipped_records = 0;
   for (const LoggedProposal& proposal : *proposals) {
@@ -180,7 +181,7 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
 }
 
 absl::Time Applier::AddedTime() const {
-  return level_ >= kAnyMemberLevel && added_time_ms_ > 0 ? absl::FromUnixMillis(added_time_ms_) : absl::InfinitePast();
+  return level_ >= kRecordTimeLevel && added_time_ms_ > 0 ? absl::FromUnixMillis(added_time_ms_) : absl::InfinitePast();
 }
 
 void Applier::AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results) {
@@ -443,7 +444,6 @@ absl::Status Applier::Load(const SnapshotToLoad& snapshot) {
   if (!versions.ok()) return versions.status();
   versions_ = *versions;
   status = parts_.program->CheckRuns(versions_, "the snapshot");  // M-240
-  if (sessions_.sessions() > 0) parts_.owner->SessionsAreUsed();
   if (status.ok()) status = parts_.database == nullptr ? LoadWhole(snapshot) : LoadDatabase(snapshot);
   if (!status.ok()) return status;
   if (parts_.database != nullptr) {

@@ -14,7 +14,7 @@ AnyMember::AnyMember(EngineContext& context, PeerLinks& peers, RepairLink& link,
       peers_(peers),
       calls_(calls),
       feed_(feed),
-      link_(context, peers, link),
+      link_(link),
       desk_(context, link_, std::bind_front(&AnyMember::Serve, this)) {
   peers_.set_side_handler(this);
 }
@@ -100,12 +100,10 @@ void AnyMember::Serve(const ServedCall& call, LeaderDesk::Reply reply) {
   proposal->expected_epoch = call.only_in;
   // The core notes a new host version in its next turn, and holds the proposal until then.
   if (proposal->host_version > context_.core->agreed_host_version()) context_.strand.Run([] {});
-  calls_.Propose(
-      *std::move(proposal), records,
-      [reply = std::move(reply)](const absl::StatusOr<Proposed>& proposed) mutable {
-        std::move(reply)(EncodeProposeResult(proposed));
-      },
-      /*is_active=*/feed_.applied_end() > context_.core->epoch_start());
+  calls_.Propose(*std::move(proposal), records,
+                 [reply = std::move(reply)](const absl::StatusOr<Proposed>& proposed) mutable {
+                   std::move(reply)(EncodeProposeResult(proposed));
+                 });
 }
 
 void AnyMember::OnSideMessage(const Message& message) {

@@ -88,7 +88,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   RollCall roll_call_{context_, peers_, link_};
   VoterClocks clocks_{context_, link_, roll_call_.roll()};
   RecordTimer record_timer_{context_, calls_, clocks_};
-  Lag lag_{context_, feed_, link_, roll_call_};
+  Lag lag_{context_, feed_, link_};
   WantedVoters wanted_voters_{context_, calls_, lag_};
   LeaderDesk desk_;
   LeaderCaller caller_{context_, link_, calls_, desk_};

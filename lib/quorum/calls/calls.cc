@@ -108,11 +108,8 @@ absl::Status EncodeForSession(const ProposalId& id, absl::Span<const absl::strin
                                   " ahead of settled_below, which is ", id.settled_below));
   }
   if (id.opens_session()) {
-    // The level needn't be committed yet, because its record precedes this one.
-    const int level = context.runs() ? context.core->level().latest : 0;
-    Random* const random = level >= kRandomSessionsLevel ? context.dependencies.random : nullptr;
-    const bool gathers = level >= kGatheringLevel && id == kOpenGatheringSession;
-    waiter->records = {EncodeOpenSession(context.options.sessions_max, random, gathers)};
+    waiter->records = {
+        EncodeOpenSession(context.options.sessions_max, context.dependencies.random, id == kOpenGatheringSession)};
     waiter->packed = {waiter->records.front()};
   } else {
     waiter->packed = PackSessionRecords(id, records, &waiter->records.emplace_back());
@@ -186,66 +183,35 @@ absl::Status Calls::Refusal() const {
                                         leader.id.value(), " does, in epoch ", context_.core->epoch().value()));
 }
 
-// Checks that all members can read the records of client sessions. Only the quorum's first session needs this check.
-// Once a session exists, the quorum refuses connections from older releases.
-//
-// On the leader, this function checks the release of every member. A member announces its release when it connects, so
-// a voter that hasn't connected yet counts as too old. On a follower, the function checks only the leader's release.
-// That check keeps the follower from forwarding a session's proposal to a leader that is too old.
-absl::Status Calls::CheckSessionReaders(const ProposalId& id, bool is_active) const {
-  if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
-  // A risen level shuts the older releases out, so a member that is down needn't be heard.
-  if (context_.core->level().latest > kQuorumLevelMin && peers_.versions().least_announced() >= kSessionsLevel)
-    return absl::OkStatus();
-  const NodeId leader = context_.core->leader().id;
-  if (leader == kNoNode) return absl::OkStatus();
-  const bool leads = leader == context_.options.self.id;
-  if (!leads && !peers_.IsConnected(leader)) return absl::OkStatus();
-  const LeastVersion least = leads ? peers_.FindLeastVersion() : LeastVersion{leader, peers_.versions().Of(leader)};
-  if (least.version >= kSessionsLevel) return absl::OkStatus();
-  if (leads && !is_active) {
-    return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "the leader was just elected, and is applying its log");
-  }
-  // A Write waits for a member that hasn't connected yet.
-  const bool may_pass = (id == kOpenGatheringSession || id == kOpenPlainSession) && !peers_.IsConnected(least.node);
-  return MakeError(may_pass ? Reason::kLeaderNotReady : Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                   absl::StrCat("a quorum's first client session needs all members on quorate 0.3 or later, and node ",
-                                least.node.value(), " is older or hasn't connected yet: upgrade or start it"));
-}
-
 // Only the leader judges, because the other members may run another version of the application.
 bool Calls::NeedsValidation(const Proposal& proposal) const {
   if (!context_.options.validate || proposal.records.empty() || !Refusal().ok()) return false;
   return !proposal.id.has_value() || (proposal.id->session != kDigestMarkSession && InquiredRecord(*proposal.id) == 0);
 }
 
-void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
-  if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done), is_active);
+void Calls::Propose(Proposal&& proposal, ProposalDone&& done) {
+  if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done));
   if (context_.tenancy == nullptr) {
     const absl::Status valid = ValidateRecords(context_.options, proposal);
-    return valid.ok() ? ProposeValid(std::move(proposal), std::move(done), is_active) : std::move(done)(valid);
+    return valid.ok() ? ProposeValid(std::move(proposal), std::move(done)) : std::move(done)(valid);
   }
-  validator_.Add(
-      std::move(proposal), [this, done = std::move(done), is_active](absl::StatusOr<Proposal> valid) mutable {
-        valid.ok() ? ProposeValid(*std::move(valid), std::move(done), is_active) : std::move(done)(valid.status());
-      });
+  validator_.Add(std::move(proposal), [this, done = std::move(done)](absl::StatusOr<Proposal> valid) mutable {
+    valid.ok() ? ProposeValid(*std::move(valid), std::move(done)) : std::move(done)(valid.status());
+  });
 }
 
-void Calls::Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done,
-                    bool is_active) {
+void Calls::Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done) {
   if (proposal.id.has_value() && !context_.options.validate)
-    return ProposeValid(std::move(proposal), std::move(done), is_active, records);
+    return ProposeValid(std::move(proposal), std::move(done), records);
   proposal.records = std::vector<std::string>(records.begin(), records.end());
-  Propose(std::move(proposal), std::move(done), is_active);
+  Propose(std::move(proposal), std::move(done));
 }
 
-void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active,
-                         absl::Span<const absl::string_view> borrowed) {
+void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, absl::Span<const absl::string_view> borrowed) {
   auto waiter = std::make_shared<ProposalWaiter>();
   waiter->done = std::move(done);
   waiter->in_session = proposal.id.has_value();
   absl::Status refusal = TakeRecords(proposal, borrowed, context_, waiter.get());
-  if (refusal.ok() && waiter->in_session) refusal = CheckSessionReaders(*proposal.id, is_active);
   if (refusal.ok()) refusal = Refusal();
   if (refusal.ok() && proposal.expected_epoch.has_value() && *proposal.expected_epoch != context_.core->epoch()) {
     refusal = MakeError(Reason::kEpochMismatch, Outcome::kNotApplied,
@@ -353,7 +319,8 @@ void Calls::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
 // the new leader.
 bool Calls::MayAppend() const {
   return context_.fault.ok() && context_.core->role() == ReplicaRole::kLeader && !context_.core->transferring() &&
-         !context_.core->holds_proposals() && (clocks_ == nullptr || !clocks_->HoldsRecords());
+         !context_.core->holds_proposals() && !level_gate_.HoldsRecords() &&
+         (clocks_ == nullptr || !clocks_->HoldsRecords());
 }
 
 bool Calls::IsBatchDue() {
@@ -385,8 +352,7 @@ absl::Status Calls::AppendNamedVersion(const std::vector<ProposalWaiterPtr>& pro
   for (const ProposalWaiterPtr& waiter : proposals) {
     if (waiter->epoch == epoch) version = std::max(version, waiter->host_version);
   }
-  if (version == 0 || std::pair(epoch, version) <= named_version_ || context_.core->level().latest < kVersionsLevel)
-    return absl::OkStatus();
+  if (version == 0 || std::pair(epoch, version) <= named_version_) return absl::OkStatus();
   const absl::StatusOr<Offset> appended = AppendOwn(EncodeVersionRecord({.host_version = version}));
   if (appended.ok()) named_version_ = {epoch, version};
   return appended.status();

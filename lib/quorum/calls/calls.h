@@ -37,6 +37,7 @@
 #include "quorum/overload/admission.h"
 #include "quorum/peer_links.h"
 #include "quorum/pending.h"
+#include "quorum/versions/level_gate.h"
 
 namespace quorate::quorum {
 
@@ -79,14 +80,13 @@ class PendingCalls {
 
 class Calls {
  public:
-  Calls(EngineContext& context, PeerLinks& peers, Health& health, LogDriver& log)
-      : context_(context), peers_(peers), health_(health), log_(log) {}
+  Calls(EngineContext& context, PeerLinks& peers, const LevelGate& level_gate, Health& health, LogDriver& log)
+      : context_(context), peers_(peers), level_gate_(level_gate), health_(health), log_(log) {}
 
   [[nodiscard]] absl::Status Refusal() const;  // OK, or the reason why leader-only calls are refused now
-  // `is_active`: this node leads, and has applied all records of earlier epochs.
-  void Propose(Proposal&& proposal, ProposalDone&& done, bool is_active);
+  void Propose(Proposal&& proposal, ProposalDone&& done);
   // The same for a proposal whose records lie in the caller's buffer.
-  void Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done, bool is_active);
+  void Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done);
   // Like Propose, but returns the base offset that the records will have. If the current epoch ends before the records
   // are committed, `done` gets an error. If this method itself returns an error, `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
@@ -132,17 +132,16 @@ class Calls {
   void StampWith(const VoterClocks* clocks) { clocks_ = clocks; }
 
  private:
-  [[nodiscard]] absl::Status CheckSessionReaders(const ProposalId& id, bool is_active) const;
   [[nodiscard]] bool NeedsValidation(const Proposal& proposal) const;
   // A session's proposal may have its records in `borrowed`.
-  void ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active,
-                    absl::Span<const absl::string_view> borrowed = {});
+  void ProposeValid(Proposal&& proposal, ProposalDone&& done, absl::Span<const absl::string_view> borrowed = {});
   absl::Status AppendNamedVersion(const std::vector<ProposalWaiterPtr>& proposals);
   void FinishRead(raft::ReadOutcome outcome);
   [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
 
   EngineContext& context_;
   PeerLinks& peers_;
+  const LevelGate& level_gate_;
   Health& health_;
   LogDriver& log_;
   const VoterClocks* clocks_ = nullptr;      // null: batches get this node's wall clock

@@ -3,9 +3,9 @@
 // What a caller and the session table agree on, so that several writes can share one proposal
 // (docs/internals/writes.md). It all travels in the fields of a ProposalId, which every release passes on.
 //
-// A caller asks for a *gathering session*, and learns from the session's number whether the quorum's level has allowed
-// one. Such a session limits results per record, and takes *inquiries*. An inquiry names one record of a proposal, and
-// never reaches the state machine. It returns that record's result, or else makes sure that the proposal never applies.
+// A caller asks for a *gathering session*, which its number marks. Such a session limits results per record, and takes
+// *inquiries*. An inquiry names one record of a proposal, and never reaches the state machine. It returns that record's
+// result, or else makes sure that the proposal never applies.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_QUORUM_CALLS_GATHERING_H_
@@ -17,11 +17,8 @@
 
 namespace quorate::quorum {
 
-inline constexpr int16_t kGatheringLevel = 4;
-
-// An earlier release ignores the numbers, and opens a plain session.
 inline constexpr ProposalId kOpenGatheringSession{.sequence = 0x676174686572, .settled_below = 0x676174686572};
-// Opens a plain session in every release. Like the opening above, it waits for members that haven't connected yet.
+// Any other opening gives a plain session too, but a leader of release 1.1 has this one wait instead of failing it.
 inline constexpr ProposalId kOpenPlainSession{.sequence = 0x706c61696e, .settled_below = 0x706c61696e};
 
 // The highest bit of a gathering session's number. Offsets stay below it, and other random numbers have bit 62.

@@ -245,10 +245,6 @@ void LeaderCaller::SendToLeader(Instant now) {
     return bytes_on_wire_ == 0 || bytes_on_wire_ + calls_.at(*unsent_.begin()).request.size() <= kCallBytesOnWireMax;
   };
   if (is_gathering_ || !has_room()) return;
-  if (const absl::Status reaches = link_.Reaches(leader_); !reaches.ok()) {
-    if (ReasonOf(reaches) == Reason::kUnsupportedVersion) FailUnsent(reaches);
-    return;
-  }
   std::string bytes;
   AppendLittleEndian(epoch_.value(), &bytes);
   AppendLittleEndian(++last_message_, &bytes);
@@ -335,8 +331,7 @@ Instant LeaderCaller::NextDeadline() const {
 
 absl::Status LeaderCaller::DeadlineError() const {
   const NodeId leader = KnownLeader();
-  absl::Status cause;
-  if (leader != context_.options.self.id) cause = leader == kNoNode ? local_.Refusal() : link_.Reaches(leader);
+  const absl::Status cause = leader == kNoNode ? local_.Refusal() : absl::OkStatus();
   return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
                    cause.ok()
                        ? absl::StrCat("the deadline passed before the leader, node ", leader.value(), ", had a result")

@@ -87,11 +87,6 @@ void RecordTimer::Look(Instant now) {
   if (context_.stopping) return;
   if (std::exchange(must_ask_, false)) return ask_();
   if (next_ == nullptr) return;
-  // A record without a time finds nothing due, so it would be repeated until the level rises.
-  if (context_.core->level().latest < kAnyMemberLevel) {
-    NoteFailure(Failure::kWaiting, absl::FailedPreconditionError("records have no time below quorum level 3"));
-    return AskAgainAfter(kPauseAfterTimerFailure);
-  }
   // A stamp has whole milliseconds, and one below the timer's time would find nothing due.
   const int64_t stamp_ms = clocks_.StampMs();
   const absl::Duration left = next_->time - absl::FromUnixMillis(stamp_ms);
@@ -126,7 +121,7 @@ void RecordTimer::Write() {
   };
   // The core notes a new host version in its next turn, and holds the proposal until then.
   if (proposal.host_version > context_.core->agreed_host_version()) context_.strand.Run([] {});
-  calls_.Propose(std::move(proposal), std::move(done), /*is_active=*/true);
+  calls_.Propose(std::move(proposal), std::move(done));
 }
 
 void RecordTimer::OnWritten(const absl::Status& result) {

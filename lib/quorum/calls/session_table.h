@@ -106,13 +106,6 @@ absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> WithSessionId(
 //
 // The functions keep no state, so any thread may call them.
 
-// A QuorumNode (a Raft member without the Kafka layer) announces this number to show that it can read session records.
-// The number goes into the handshake's field for quorate.version, which a QuorumNode doesn't otherwise use.
-inline constexpr int16_t kSessionsLevel = 1;
-// From this quorum level on, a random number names a session (M-92). A position would repeat after a restore of all
-// directories. A client from before would then share a new client's session, and get its results.
-inline constexpr int16_t kRandomSessionsLevel = 3;
-
 // Every record has a prefix. A proposal's first record also carries the proposal's id.
 inline constexpr size_t kSessionPrefixBytes = 4;
 inline constexpr size_t kProposalIdBytes = 32;
@@ -127,7 +120,8 @@ struct LoggedProposal {
 };
 
 // Returns the record that opens a session. The record holds the leader's `sessions_max`, so that all members use the
-// same limit and expire the same sessions. `random` draws the session's number, and is null below kRandomSessionsLevel.
+// same limit and expire the same sessions. `random` draws the session's number (M-92). Without it, the record's offset
+// names the session, as in logs below quorum level 3.
 std::string EncodeOpenSession(uint32_t sessions_max, Random* random = nullptr, bool gathers = false);
 // Copies a proposal's records, at least one, with their prefixes into `buffer`, and returns views of the copies.
 std::vector<absl::string_view> PackSessionRecords(const ProposalId& id, absl::Span<const absl::string_view> records,

@@ -23,14 +23,12 @@ constexpr int kClockRoundsAwaited = 3;
 // The idle groups of a host send nothing.
 bool VoterClocks::IsUsed() const { return context_.tenancy == nullptr && context_.options.may_vote; }
 
-bool VoterClocks::StampsMedian() const { return IsUsed() && context_.core->level().latest >= kAnyMemberLevel; }
-
 bool VoterClocks::KnowsMajority() const {
   return 1 + readings_.size() >= raft::MajorityOf(context_.core->voters().size());
 }
 
 bool VoterClocks::HoldsRecords() const {
-  if (KnowsMajority() || !StampsMedian()) return false;
+  if (KnowsMajority() || !IsUsed()) return false;
   return led_epoch_ != context_.core->epoch() || context_.Now() < holds_until_;
 }
 
@@ -42,7 +40,7 @@ int64_t VoterClocks::OwnMs() const { return absl::ToUnixMillis(context_.dependen
 
 int64_t VoterClocks::StampMs() const {
   const int64_t own_ms = OwnMs();
-  if (!StampsMedian()) return own_ms;
+  if (!IsUsed()) return own_ms;
   if (!KnowsMajority()) return 0;
   const Instant now = context_.Now();
   absl::InlinedVector<int64_t, limits::kVotersMax + 1> clocks = {own_ms};
@@ -54,7 +52,7 @@ int64_t VoterClocks::StampMs() const {
 }
 
 void VoterClocks::Ask(NodeId peer) {
-  if (!IsUsed() || peer == context_.options.self.id || !Votes(peer) || !link_.Reaches(peer).ok()) return;
+  if (!IsUsed() || peer == context_.options.self.id || !Votes(peer)) return;
   std::string bytes;
   AppendLittleEndian(context_.Now().nanos(), &bytes);
   link_.Ask(peer, SideTopic::kClock, bytes);

@@ -36,7 +36,6 @@ class VoterClocks {
   };
 
   [[nodiscard]] bool IsUsed() const;
-  [[nodiscard]] bool StampsMedian() const;
   [[nodiscard]] bool KnowsMajority() const;
   [[nodiscard]] bool Votes(NodeId node) const;
   [[nodiscard]] int64_t OwnMs() const;

@@ -34,9 +34,6 @@ bool SharesProposals(const SessionWrite& write) { return !write.goes_alone && wr
 
 void WriteSession::Add(SessionWrite&& write) {
   check_at_ = std::min(NextDeadline(), write.deadline);
-  // Only a new session can tell whether the level has risen.
-  if (caller_ == Caller::kRemote && write.terms.host_version > 0 && !Gathers(session_.value_or(SessionId())))
-    session_.reset();
   waiting_bytes_ += write.bytes;
   waiting_.push_back(std::move(write));
 }
@@ -63,7 +60,6 @@ std::optional<SessionProposal> WriteSession::Next(Instant now, bool would_wait) 
   if (!due_.empty()) return ProposalOf(due_.extract(due_.begin()).value());
   if (WantsSession()) return Opening(now);
   while (HasNext(would_wait)) {
-    if (now >= renew_at_ && !is_opening_ && !flights_.empty()) return Opening(now);
     if (now < waiting_.front().deadline) return Gather(now);
     waiting_bytes_ -= waiting_.front().bytes;
     ended_.push_back({std::move(waiting_.front()), MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
@@ -82,23 +78,13 @@ SessionProposal WriteSession::Opening(Instant now) {
 
 void WriteSession::OnOpened(Instant now, const absl::StatusOr<Proposed>& opened) {
   is_opening_ = false;
-  if (opened.ok()) session_ = SessionId{opened->epoch, opened->base_offset};
-  if (!session_.has_value()) {
-    if (ReasonOf(opened.status()) == Reason::kDeadlineExceeded) return;
-    const absl::Status refusal = WithOutcome(opened.status(), Outcome::kNotApplied);
-    return FailWaiting([&](const SessionWrite&) { return refusal; });
+  if (opened.ok()) {
+    session_ = SessionId{opened->epoch, opened->base_offset};
+    return NotePace(now, {});
   }
-  NotePace(now, {});
-  renew_at_ = Instant::Infinite();
-  if (Gathers(*session_)) return;
-  renew_at_ = now + ExponentialBackoff(absl::Seconds(5), absl::Minutes(10), plain_sessions_++);
-  if (caller_ == Caller::kMember) return;
-  FailWaiting([](const SessionWrite& write) {
-    if (write.terms.host_version <= 0) return absl::OkStatus();
-    return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                     absl::StrCat("this caller's host_version needs quorum level ", kGatheringLevel,
-                                  ": upgrade all members, and don't hold the level"));
-  });
+  if (ReasonOf(opened.status()) == Reason::kDeadlineExceeded) return;
+  const absl::Status refusal = WithOutcome(opened.status(), Outcome::kNotApplied);
+  FailWaiting([&](const SessionWrite&) { return refusal; });
 }
 
 SessionProposal WriteSession::Gather(Instant now) {
@@ -153,6 +139,7 @@ void WriteSession::NotePace(Instant now, const Pace& finished) {
   bytes_max_ = std::min(kGatheredBytesMin + lately(&Pace::bytes) / kProposalsPerPace, kGatheredBytesMax);
   records_max_ = std::min({kGatheredRecordsMin + lately(&Pace::records) / kProposalsPerPace, kGatheredRecordsMax,
                            kGatheredResultBytesMax / (lately(&Pace::result_bytes_max) + 1)});
+  // A leader of release 1.1 that holds a level below 4 opens only plain sessions, which take no inquiries.
   if (!Gathers(session_.value_or(SessionId()))) records_max_ = 1;
 }
 

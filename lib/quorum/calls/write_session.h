@@ -70,10 +70,6 @@ struct SessionProposal {
 
 class WriteSession {
  public:
-  // A remote caller's messages have a host version only from kGatheringLevel on.
-  enum class Caller : uint8_t { kMember, kRemote };
-  explicit WriteSession(Caller caller) : caller_(caller) {}
-
   void Add(SessionWrite&& write);
   // `would_wait` says that a proposal would only join a queue now. Writes then stay until they fill one.
   [[nodiscard]] bool HasNext(bool would_wait) const;
@@ -132,11 +128,8 @@ class WriteSession {
   void Fail(WriteList& writes, const absl::Status& error, bool is_in_doubt);
   void FailWaiting(absl::FunctionRef<absl::Status(const SessionWrite&)> judge);
 
-  const Caller caller_;
   std::optional<SessionId> session_;
   bool is_opening_ = false;
-  int plain_sessions_ = 0;
-  Instant renew_at_ = Instant::Infinite();  // when a plain session is worth replacing, because the level may have risen
   uint64_t next_sequence_ = 0;
 
   WriteList waiting_;

@@ -80,7 +80,7 @@ class Writes {
   LeaderCaller& caller_;
   WriteTaker taker_;
 
-  WriteSession session_{WriteSession::Caller::kMember};
+  WriteSession session_;
   size_t count_ = 0;
   size_t bytes_ = 0;
   Offset applied_end_;

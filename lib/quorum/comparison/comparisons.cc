@@ -87,10 +87,8 @@ void Comparisons::Step(Round& round) {
     if (member.taken.has_value() || (is_marked && !member.has_order)) continue;
     awaits_digest = true;
     if (node == self) continue;
-    const absl::Status reaches = link_.Reaches(node);
-    if (ReasonOf(reaches) == Reason::kUnsupportedVersion) return Fail(round, reaches);
     const bool screens = round.purpose == Purpose::kScreening;
-    if (reaches.ok()) Ask(round.token, node, screens ? Question::kDatabaseDigest : Question::kDigest);
+    Ask(round.token, node, screens ? Question::kDatabaseDigest : Question::kDigest);
   }
   if (!awaits_digest || now >= round.deadline) return Finish(round);
   StepLater(round);

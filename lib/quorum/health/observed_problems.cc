@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
+#include "base/recent_problems.h"
 #include "quorum/versions/state_versions.h"
 #include "raft/voter_set.h"
 
@@ -94,10 +95,8 @@ bool ReachesVoter(const ObservedMember& member, NodeId voter) {
 bool TrailsLeader(const ObservedMember& member, const ReplicaStatus& voter) {
   const EngineContext& context = member.context;
   if (context.dependencies.clock->WallNow() - voter.last_caught_up > OrdinaryLagMax(context)) return true;
-  // An older release sends no notes and answers no roll call, but its fetches say that it loads or replays.
-  const bool is_old = !member.roll_call.IsUnderstoodBy(voter.key.id);
   return std::ranges::any_of(context.core->Progress(), [&](const raft::ReplicaProgress& replica) {
-    return replica.key == voter.key && (is_old ? replica.busy : member.lag.IsBehind(replica));
+    return replica.key == voter.key && member.lag.IsBehind(replica);
   });
 }
 
@@ -154,6 +153,7 @@ std::vector<HealthProblem> ObserveProblems(const ObservedMember& member) {
   }
   ObserveOwnParts(member, &problems);
   ObserveLogSize(member, &problems);
+  AppendProblems(member.peers.Problems(), &problems);
   if (!member.quorum.is_voter) return problems;
   ObserveOtherVoters(member, &problems);
   // A replica that catches up passes through voter sets that have ended long ago. A host counts its groups' voters.

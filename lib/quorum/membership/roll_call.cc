@@ -1,6 +1,5 @@
 #include "quorum/membership/roll_call.h"
 
-#include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -19,20 +18,13 @@ HealthProblem UnreachableVoter(QuorumOwner owner, NodeId self, const ReplicaKey&
   return MakeProblem(owner, "voter_unreachable", cause);
 }
 
-bool RollCall::IsUnderstoodBy(NodeId peer) const {
-  // An application's transport may announce no versions, and then the agreed level decides.
-  const int16_t known = peers_.versions().Of(peer);
-  if (IsQuorumOfNodes(context_.owner)) return std::max(known, peers_.versions().required()) >= kRollCallVersion;
-  return std::max(known, context_.core->level().latest) >= kRollCallLevel;
-}
-
 std::vector<ReplicaKey> RollCall::Ask(Instant now, bool wants_problems) {
   std::string question;
   AppendLittleEndian<int64_t>(now.nanos(), &question);
   AppendLittleEndian(static_cast<uint8_t>(wants_problems), &question);
   std::vector<ReplicaKey> asked;
   for (const Voter& voter : context_.core->voters()) {
-    if (!peers_.IsConnected(voter.key.id) || !IsUnderstoodBy(voter.key.id)) continue;
+    if (!peers_.IsConnected(voter.key.id)) continue;
     link_.Ask(voter.key.id, SideTopic::kRoll, question);
     asked.push_back(voter.key);
   }

@@ -29,8 +29,6 @@ class RollCall {
   void AskForClocks();
   void Receive(const SideMessage& message);
 
-  // False for a peer of an older release, and on a transport without side messages.
-  [[nodiscard]] bool IsUnderstoodBy(NodeId peer) const;
   [[nodiscard]] Roll& roll() const { return *roll_; }
 
  private:

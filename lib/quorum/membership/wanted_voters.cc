@@ -95,9 +95,7 @@ absl::Status WantedVoters::CheckLeads(Epoch epoch) const {
   if (absl::Status refusal = calls_.Refusal(); !refusal.ok()) return refusal;
   if (core.epoch() != epoch || core.high_watermark() <= core.epoch_start())
     return RefuseMove(Reason::kLeaderNotReady, "the leader was elected just now");
-  if (core.level().latest >= kAnyMemberLevel) return absl::OkStatus();
-  return RefuseMove(Reason::kUnsupportedVersion, "setting the members needs quorum level ", kAnyMemberLevel,
-                    ": upgrade all members and unset level_max, or call AddVoter and RemoveVoter");
+  return absl::OkStatus();
 }
 
 std::optional<ReplicaKey> WantedVoters::FindFetching(const ReplicaKey& key) const {

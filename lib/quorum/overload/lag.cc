@@ -74,7 +74,7 @@ void Lag::SendNoteIfDue(const CatchUp& catch_up) {
   if ((!lags && !owes_last_note_) || feed_.reached() == sent_.reached) return;
   if (is_working_ && context_.Now() < sent_.at + kLagStep) return;
   const NodeId leader = context_.core->leader().id;
-  if (leader == kNoNode || !roll_call_.IsUnderstoodBy(leader)) return;
+  if (leader == kNoNode) return;
   owes_last_note_ = lags;
   SendNote(leader);
 }
@@ -198,8 +198,7 @@ std::optional<bool> Lag::HasSpareTime(const ReplicaKey& voter) {
   if (to_ask_.empty() && now - asked_at_ >= kLagStep) {
     asked_at_ = now;
     for (const Voter& each : context_.core->voters()) {
-      if (each.key.id != context_.options.self.id && roll_call_.IsUnderstoodBy(each.key.id))
-        to_ask_.push_back(each.key.id);
+      if (each.key.id != context_.options.self.id) to_ask_.push_back(each.key.id);
     }
   }
   const Note* const note = NoteOf(voter);

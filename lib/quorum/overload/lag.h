@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "quorum/apply/catch_up.h"
-#include "quorum/membership/roll_call.h"
 #include "quorum/overload/pay_down.h"
 #include "quorum/overload/window.h"
 #include "quorum/side_link.h"
@@ -25,8 +24,7 @@ namespace quorate::quorum {
 
 class Lag {
  public:
-  Lag(EngineContext& context, const CommitFeed& feed, SideLink& link, const RollCall& roll_call)
-      : context_(context), feed_(feed), link_(link), roll_call_(roll_call) {}
+  Lag(EngineContext& context, const CommitFeed& feed, SideLink& link) : context_(context), feed_(feed), link_(link) {}
 
   void AfterEvents(const CatchUp& catch_up);
   void Receive(const SideMessage& message);
@@ -76,7 +74,6 @@ class Lag {
   EngineContext& context_;
   const CommitFeed& feed_;
   SideLink& link_;
-  const RollCall& roll_call_;
 
   bool is_working_ = false;
   double busy_share_ = 0;

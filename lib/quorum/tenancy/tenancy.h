@@ -65,8 +65,6 @@ class Tenancy {
   virtual QuorumMetrics& metrics_of_host() = 0;
   // The highest level that all hosts know. The group may move to any of them.
   [[nodiscard]] virtual int16_t LevelOfHosts() const = 0;
-  // A level that even the hosts know which have never connected.
-  [[nodiscard]] virtual int16_t LeastLevel() const = 0;
   // `go` runs on any thread, but not after the engine has stopped its transport.
   virtual void AwaitTurn(NodeId peer, absl::AnyInvocable<void(Turn) &&> go) = 0;
   // For CoreConfig.

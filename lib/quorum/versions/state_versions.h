@@ -21,8 +21,6 @@
 
 namespace quorate::quorum {
 
-inline constexpr int16_t kVersionsLevel = 5;
-
 // ---- The log ----
 
 // It names a host version, or else it is a migration.

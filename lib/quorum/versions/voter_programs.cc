@@ -127,10 +127,6 @@ std::set<NodeId> VoterPrograms::OtherVoters() const {
   return others;
 }
 
-bool VoterPrograms::Understands(NodeId peer) const {
-  return std::max(peers_.versions().Of(peer), context_.core->level().latest) >= kVersionsLevel;
-}
-
 void VoterPrograms::OnConnected(NodeId peer) {
   if (const auto known = answers_.find(peer); known != answers_.end()) known->second.asked_at.reset();
   has_news_ = is_question_due_ = true;
@@ -171,7 +167,6 @@ bool VoterPrograms::Ask() {
   AppendLittleEndian(program_->settings().hash(), &question);
   bool is_open = awaits_migration;
   for (const NodeId peer : others) {
-    if (!Understands(peer)) continue;
     const Answer& known = answers_[peer];
     if (!awaits_migration && known.asked_at.has_value() && known.compared_at >= feed_.applied_end()) continue;
     link_.Ask(peer, SideTopic::kProgram, question);
@@ -252,7 +247,6 @@ void VoterPrograms::Receive(const SideMessage& message) {
 
 // M-241: consent counts only from a process that runs now, because a voter that is down may be in a rollback.
 VoterPrograms::Stance VoterPrograms::StanceOf(NodeId peer) const {
-  if (const int16_t level = peers_.versions().Of(peer); level > 0 && level < kVersionsLevel) return Stance::kLacks;
   const auto found = answers_.find(peer);
   if (found == answers_.end() || found->second.migration != next()) return Stance::kUnknown;
   const Answer& answer = found->second;
@@ -290,9 +284,6 @@ std::string VoterPrograms::FindObstacle() const {
     if (stance == Stance::kHolds) return node + " holds it with migrations_max";
     return node + " hasn't said yet whether it has it";
   }
-  if (context_.core->level().committed < kVersionsLevel)
-    return absl::StrCat("it needs quorum level ", kVersionsLevel,
-                        ", which all members must know, and no level_max may hold back");
   if (context_.core->committed_voters() != nullptr) return "the voters are changing";
   if (StanceByRoom(next()) != Stance::kHas) return "this node's database hasn't said yet whether it has the room";
   return std::string(calls_.CheckRoom(program_->TextOf(next()).size(), /*frees_space=*/false).message());
@@ -326,10 +317,7 @@ void VoterPrograms::HoldCalls() {
     const Stance stance = StanceOf(peer);
     return stance == Stance::kLacks || (stance == Stance::kHolds && !lacks_schema);
   };
-  // The founding level is known once the log has begun.
-  const bool is_level_low = feed_.applied_end() > Offset(0) && context_.core->level().latest < kVersionsLevel;
-  const bool is_wanted = next() <= LastWanted() && !(is_level_low && program_->works_unmigrated());
-  if (is_new_ && (is_wanted || lacks_schema) && std::ranges::none_of(OtherVoters(), stays_behind)) {
+  if (is_new_ && (next() <= LastWanted() || lacks_schema) && std::ranges::none_of(OtherVoters(), stays_behind)) {
     const std::string obstacle = FindObstacle();
     context_.awaited_migration =
         absl::StrCat("the new quorum waits for migration ", next(), obstacle.empty() ? "" : ": ", obstacle);

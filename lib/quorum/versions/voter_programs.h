@@ -69,7 +69,6 @@ class VoterPrograms {
   [[nodiscard]] bool IsActiveLeader() const;
   [[nodiscard]] bool MustShortenLog() const;
   [[nodiscard]] std::set<NodeId> OtherVoters() const;
-  [[nodiscard]] bool Understands(NodeId peer) const;
   [[nodiscard]] Stance StanceOf(NodeId peer) const;
   [[nodiscard]] std::optional<uint64_t> RefusalsBelow(Offset end) const;
   [[nodiscard]] Stance StanceByRoom(int32_t migration) const;

@@ -92,7 +92,7 @@ class KeyRouterImpl final : public KeyRouter {
     std::set<uint64_t> calls;
     CallWindow::Share share;
 
-    quorum::WriteSession session{quorum::WriteSession::Caller::kRemote};
+    quorum::WriteSession session;
     bool is_writing = false;  // it is in `writing_`
     bool is_due = false;      // it is in `due_`
 
