@@ -101,6 +101,20 @@ struct TwoLinks {
   uint64_t pulses = 0;
 };
 
+TEST_CASE("A host below the lowest level is refused, and holds the level back until it is upgraded", "[multiraft]") {
+  TwoLinks host;
+  const auto introduce = [&](int id, int16_t level) {
+    const TransportIdentity peer = TwoLinks::HostOf(id);
+    return host.wire->handler->OnIntroduction({peer.self, peer.incarnation, level});
+  };
+  REQUIRE(introduce(2, kQuorumLevelMax).ok());
+  const absl::Status refusal = introduce(3, GENERATE(int16_t{0}, int16_t{5}));
+  CHECK_THAT(refusal.ToString(), matchers::Contains("stop all processes") && matchers::Contains("upgrade to 1.1"));
+  CHECK(host.links.LevelOfAll() < kQuorumLevelMin);
+  CHECK(introduce(3, kQuorumLevelMin).ok());
+  CHECK(host.links.LevelOfAll() == kQuorumLevelMin);
+}
+
 TEST_CASE("M-170: pulses keep a clogged link up, and a sick host's lag slows no other", "[multiraft][sick]") {
   TwoLinks host;
   const uint64_t version = host.links.version();

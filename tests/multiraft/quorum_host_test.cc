@@ -242,7 +242,7 @@ TEST_CASE("A sleeping follower's write outlasts the leader's host", "[multiraft]
 }
 
 TEST_CASE("Groups keep a held level, and rise once the hold ends and every host has connected", "[multiraft]") {
-  Hosts hosts(1, {.host = {.level_max = kQuorumLevelMin}});
+  Hosts hosts(1, {.host = {.level_max = GENERATE(1, int{kQuorumLevelMin})}});
   REQUIRE(hosts.host(1).CreateGroup(Shard(1), *ParseMembers(hosts.Members(1))).ok());
   for (const int group : {0, 1}) hosts.Write(group, "a");
   CHECK(hosts.host(1).Describe().level == kQuorumLevelMin);

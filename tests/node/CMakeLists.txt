@@ -5,6 +5,6 @@ quorate_test(node
           metadata_applier_test.cc node_cluster.cc node_test.cc power_cut_test.cc publisher_hub_test.cc
           quorum_recovery_test.cc real_node_test.cc open_node_test.cc requests_test.cc rolling_restart_test.cc
           settings_test.cc snapshot_test.cc upgrade_test.cc embedding_test.cc lost_directories_test.cc
-          empty_directories_test.cc shared_retention_test.cc
+          empty_directories_test.cc shared_retention_test.cc quorum_level_test.cc
   DEPENDS quorate::node quorate::service quorate::testing
   DEFINITIONS QUORATE_KAFKA_DEFAULTS="${CMAKE_CURRENT_SOURCE_DIR}/kafka_defaults.properties")

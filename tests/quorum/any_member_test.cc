@@ -30,12 +30,9 @@ class SideFaults final : public Transport {
     std::vector<Task> repetitions;  // of those sent so far
   };
 
-  SideFaults(std::unique_ptr<Transport> inner, Rules* rules, int16_t level)
-      : inner_(std::move(inner)), rules_(rules), level_(level) {}
+  SideFaults(std::unique_ptr<Transport> inner, Rules* rules) : inner_(std::move(inner)), rules_(rules) {}
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
-    TransportIdentity announced = identity;
-    announced.quorate_version = level_;
-    return inner_->Start(announced, handler);
+    return inner_->Start(identity, handler);
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
   void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
@@ -50,7 +47,6 @@ class SideFaults final : public Transport {
  private:
   const std::unique_ptr<Transport> inner_;
   Rules* const rules_;
-  const int16_t level_;
 };
 
 class ShiftedWall final : public Clock {
@@ -66,7 +62,6 @@ class ShiftedWall final : public Clock {
 struct AnyMemberSettings {
   SideFaults::Rules rules;
   std::map<int, ShiftedWall> walls;
-  int16_t level = kQuorumLevelMax;
   uint32_t sessions_max = 100;
   bool on_disk = false;
   int validations = 0;
@@ -77,10 +72,9 @@ class AnyMemberCluster : public AnyMemberSettings, public QuorumCluster {
  public:
   AnyMemberCluster() : QuorumCluster(3) {
     wrap_transport = [this](std::unique_ptr<Transport> inner) {
-      return std::make_unique<SideFaults>(std::move(inner), &rules, level);
+      return std::make_unique<SideFaults>(std::move(inner), &rules);
     };
     adjust = [this](QuorumOptions& options) {
-      options.level_max = level;
       options.sessions_max = sessions_max;
       for (Voter& voter : options.initial_voters) voter.key.directory = DirectoryId();
       options.validate = [this](absl::string_view record) {
@@ -199,9 +193,8 @@ TEST_CASE("A member's write survives the eviction of its session", "[quorum]") {
   CHECK(cluster.At(2).machine->sum == 4);
 }
 
-TEST_CASE("Waiting writes share proposals from level 4 on, and each keeps its result and its refusal", "[quorum]") {
+TEST_CASE("Waiting writes share proposals, and each keeps its result and its refusal", "[quorum]") {
   AnyMemberCluster cluster;
-  cluster.level = GENERATE(int16_t{3}, kQuorumLevelMax);
   const int id = GENERATE(1, 2);
   cluster.Found();
   for (int i = 0; i < 100; ++i) REQUIRE(cluster.Write(id, "0").ok());
@@ -218,7 +211,7 @@ TEST_CASE("Waiting writes share proposals from level 4 on, and each keeps its re
   CHECK(cluster.At(id).machine->sum == 40);
   CHECK_THAT(*ends.rbegin(), Contains("invalid_argument not_applied"));
   // Only a shared proposal is judged again, in its parts.
-  CHECK((cluster.validations > 41) == (cluster.level > 3));
+  CHECK(cluster.validations > 41);
 }
 
 TEST_CASE("A write repeats a leader's refusal, and ends as not applied", "[quorum]") {
@@ -278,18 +271,6 @@ TEST_CASE("An orderly stop completes the writes under way", "[quorum]") {
   cluster.At(id).node->Write({.records = {"1"}}, nullptr);  // the next one waits behind it
   CHECK(cluster.Write(id, "1", [&] { cluster.At(id).node->ShutdownAsync(absl::Seconds(1), nullptr); }).ok());
   CHECK_THAT(VerdictOn(cluster.Write(id, "1").status()), Contains("shutting_down not_applied"));
-}
-
-TEST_CASE("Beside an older release, each call works or says what it needs", "[quorum]") {
-  AnyMemberCluster cluster;
-  cluster.level = kQuorumLevelMin;
-  cluster.Found();
-  CHECK(cluster.Write(1, "1").ok());
-  CHECK(cluster.At(1).machine->last_time == absl::InfinitePast());
-  for (const absl::Status& refused :
-       {cluster.Write(2, "1").status(), cluster.Set(1, {1, 2}), cluster.Compare(1).status()})
-    CHECK_THAT(VerdictOn(refused), Contains("unsupported_version not_applied") && Contains("upgrade"));
-  CHECK(cluster.rules.repetitions.empty());
 }
 
 TEST_CASE("M-112: the time follows the majority's clocks, and never falls", "[quorum][slow]") {

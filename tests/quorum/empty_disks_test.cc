@@ -455,11 +455,6 @@ TEST_CASE("A member keeps its committed records from voters that start from olde
 
 TEST_CASE("A member that a restored leader has contradicted takes no snapshot from it", "[quorum]") {
   EmptyDisks cluster(1);
-  // From level 3 on, the lineage shows the conflict before a snapshot is offered (M-93).
-  cluster.adjust = [usual = cluster.adjust](QuorumOptions& options) {
-    if (usual) usual(options);
-    options.level_max = 2;
-  };
   cluster.AddMember();
   cluster.segment_bytes = 8192;
   cluster.Run({1, 2});
@@ -471,6 +466,12 @@ TEST_CASE("A member that a restored leader has contradicted takes no snapshot fr
   cluster.Run({1});
   REQUIRE(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
   cluster.Crash(2);
+  // The lineage would show the conflict before a snapshot is offered (M-93), but it has only the last 32 epochs.
+  for (int epoch = 0; epoch < 40; ++epoch) {
+    cluster.Crash(1);
+    cluster.Run({1});
+    REQUIRE(cluster.AwaitLeader() == 1);
+  }
   for (int round = 0; round < 4; ++round) {
     for (int i = 0; i < 100; ++i) REQUIRE(cluster.Propose(1, {"100"}).ok());
     REQUIRE(cluster.TakeSnapshot(1).ok());

@@ -30,7 +30,6 @@ struct TestRelease {
   std::vector<std::string> migrations = {};
   int32_t host_version = 0;
   int32_t migrations_max = INT32_MAX;
-  int level_max = kQuorumLevelMax;
   std::string library = "Adder 1";
   std::string refuses = "-1";  // as a record or as a migration
   bool is_plain = false;
@@ -110,7 +109,6 @@ class ReleasesCluster : public QuorumCluster {
       options.founding = Founding::kAll;
       options.host_version = release.host_version;
       options.migrations_max = release.migrations_max;
-      options.level_max = release.level_max;
       if (release.keeps_log) options.snapshots.log_bytes = 0;
     };
     adjust_dependencies = [this, id, release](Member& member, QuorumDependencies& dependencies) {
@@ -219,16 +217,6 @@ TEST_CASE("M-240: a program below a named version stops, whatever it starts from
   CHECK(cluster.LaterSum(2) == 11);
 }
 
-TEST_CASE("Below level 5, neither a version nor a migration enters the log", "[quorum][releases]") {
-  ReleasesCluster cluster({.host_version = 2, .level_max = 4}, 1);
-  REQUIRE(cluster.Write(1, "1", 2).ok());
-  cluster.Roll({.migrations = {"100"}, .level_max = 4}, {1});
-  CHECK(cluster.Write(1, "1").ok());
-  CHECK(cluster.LaterSum() == 2);
-  cluster.Roll({{"100"}}, {1});
-  CHECK(cluster.LaterSum() == 102);
-}
-
 TEST_CASE("M-242: a new or restored quorum serves only after its migrations", "[quorum][releases]") {
   const bool works_unmigrated = GENERATE(false, true);
   ReleasesCluster cluster({.migrations = {"100", "200"}, .works_unmigrated = works_unmigrated}, GENERATE(1, 3));
@@ -311,17 +299,6 @@ TEST_CASE("A voter that lacks the room holds a migration until it has it", "[quo
   has_room = true;
   CHECK(cluster.LaterSum() == 302);
   for (const int id : {1, 2, 3}) CHECK(cluster.At(id).node->Describe().problems.empty());
-}
-
-TEST_CASE("A converted quorum without writes serves while its level is held", "[quorum][releases]") {
-  ReleasesCluster cluster({.level_max = 4});
-  REQUIRE(cluster.Read(1).ok());
-  cluster.Roll({.migrations = {"100"}, .level_max = 4, .works_unmigrated = true});
-  CHECK(cluster.LaterSum() == 0);
-  for (const int id : {1, 2, 3}) CHECK(cluster.Read(id).ok());
-  CHECK(cluster.Write(1, "1").ok());
-  cluster.Roll({.migrations = {"100"}, .works_unmigrated = true});
-  CHECK(cluster.Await([&] { return cluster.At(1).machine->sum == 101; }));
 }
 
 TEST_CASE("A new quorum that holds its first migration serves only if it has a schema", "[quorum][releases]") {

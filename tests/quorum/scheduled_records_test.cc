@@ -77,9 +77,8 @@ struct AlarmParts : AlarmFaults, Clock {
 class AlarmCluster : public AlarmParts, public QuorumCluster {
  public:
   // Member 1 leads.
-  explicit AlarmCluster(int16_t level = kQuorumLevelMax) : QuorumCluster(3), level_max(level) {
+  AlarmCluster() : QuorumCluster(3) {
     adjust = [this](QuorumOptions& options) {
-      options.level_max = level_max;
       options.validate = [this](absl::string_view record) {
         return is_invalid && record == "tick" ? absl::InternalError("what is a tick?") : absl::OkStatus();
       };
@@ -105,8 +104,6 @@ class AlarmCluster : public AlarmParts, public QuorumCluster {
     }
     return "";
   }
-
-  int16_t level_max;
 };
 
 TEST_CASE("The leader writes one scheduled record for each timer, when its time has come", "[quorum][scheduled]") {
@@ -138,22 +135,6 @@ TEST_CASE("M-116: a timer outlives its leader, and a stop of all members", "[quo
   cluster.Pass(absl::Seconds(20));
   CHECK(cluster.alarms[2]->lateness.size() == 1);
   CHECK(cluster.alarms[2]->ticks == 1);
-}
-
-TEST_CASE("A timer waits until the quorum's records have a time", "[quorum][scheduled]") {
-  AlarmCluster cluster(kAnyMemberLevel - 1);
-  cluster.SetAlarm(absl::Seconds(1));
-  cluster.Pass(absl::Seconds(3));
-  CHECK(cluster.alarms[2]->ticks == 0);
-  CHECK_THAT(cluster.TimerProblem(1), Contains("no time below quorum level 3"));
-
-  cluster.level_max = kQuorumLevelMax;
-  cluster.CrashAll();
-  cluster.StartAll();
-  cluster.Pass(absl::Seconds(30));
-  CHECK(cluster.alarms[2]->ticks == 1);
-  CHECK(cluster.alarms[2]->lateness.size() == 1);
-  for (const int id : {1, 2, 3}) CHECK(cluster.TimerProblem(id).empty());
 }
 
 TEST_CASE("A timer follows the clocks when they jump", "[quorum][scheduled]") {

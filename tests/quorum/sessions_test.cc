@@ -65,18 +65,12 @@ TEST_CASE("The least recently used session expires on every member", "[quorum]")
   }
 }
 
-TEST_CASE("No session opens until every voter has reported that it supports sessions", "[quorum]") {
+TEST_CASE("A session opens although a voter has never connected, and takes only sound ids", "[quorum]") {
   QuorumCluster cluster(3);
   cluster.adjust = [](QuorumOptions& options) { options.founding = Founding::kMajority; };
   REQUIRE(cluster.Start(1).ok());
   REQUIRE(cluster.Start(2).ok());
   const int leader = cluster.AwaitLeader();
-  const absl::Status refused = OpenSessionAt(cluster, leader).status();
-  CHECK(ReasonOf(refused) == Reason::kUnsupportedVersion);
-  CHECK(OutcomeOf(refused) == Outcome::kNotApplied);
-  CHECK(cluster.Propose(leader, {"1"}).ok());
-  REQUIRE(cluster.Start(3).ok());
-  REQUIRE(cluster.Read(3).ok());
   const SessionId session = OpenSessionAt(cluster, leader).value();
 
   CHECK(ReasonOf(ProposeWithId(cluster, leader, {"1"}, {}).status()) == Reason::kInvalidArgument);

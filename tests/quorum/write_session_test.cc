@@ -78,7 +78,7 @@ struct Written {
   }
 
   Instant now = Instant::FromNanos(0) + absl::Hours(1);
-  WriteSession session{WriteSession::Caller::kRemote};
+  WriteSession session;
   SessionTable table;
   bool gathers = true;
   Offset end{1};
@@ -102,16 +102,9 @@ TEST_CASE_METHOD(Written, "Only writes with equal terms share a proposal, and th
   CHECK((Serve() == std::vector<size_t>{2, 3, 1}));
 }
 
-TEST_CASE_METHOD(Written, "A plain session gathers nothing, and is replaced once the level has risen", "[quorum]") {
+TEST_CASE_METHOD(Written, "A plain session gathers nothing", "[quorum]") {
   gathers = false;
   CHECK(Burst(80).size() == 81);
-  Add("1", absl::Seconds(5), {.host_version = 1});
-  Serve();
-  CHECK(ends["1"] == "unsupported_version not_applied");
-  gathers = true;
-  now = now + absl::Minutes(1);
-  Burst(80);
-  CHECK(Burst(10).size() == 1);
 }
 
 TEST_CASE_METHOD(Written, "Gathered writes keep their own deadlines", "[quorum]") {

@@ -242,10 +242,7 @@ TEST_CASE("M-80: calls stay with a slow leader, and with a former one that lives
 TEST_CASE("A forwarded proposal reaches only the cluster and the epoch that its forwarder knows") {
   Trio trio(Asked::kResponds);
   SECTION("the leader was elected again") { trio.first.Follow(trio.first, 3); }
-  SECTION("its address belongs to another cluster") {
-    trio.witness.cluster = ClusterId(Uuid(7, 7));
-    trio.witness.level = kQuorumLevelMax;
-  }
+  SECTION("its address belongs to another cluster") { trio.witness.cluster = ClusterId(Uuid(7, 7)); }
   const auto client = ProposalClient::Create({.servers = {trio.witness.endpoint()}, .forwarding = true}).value();
   client->Propose("late", {.timeout = kCallTimeout}, trio.answers.Next());
   REQUIRE(testing::WaitUntil([&] { return client->counters().retries > 1 || trio.answers.come() > 0; }, kCallTimeout));

@@ -80,8 +80,6 @@ TEST_CASE("Thousands at once are each answered once, with their own result, in f
 
 TEST_CASE("A client's writes share proposals, and take their host version to the leader") {
   ProposalCluster cluster;
-  REQUIRE(testing::WaitUntil([&] { return cluster.member(cluster.Leader()).node->Describe().level == kQuorumLevelMax; },
-                             absl::Seconds(60)));
   for (const ProposalMode mode : {ProposalMode::kStream, ProposalMode::kUnary}) {
     Answers<std::string> answers;
     const auto client = cluster.Client(mode, {cluster.endpoint(cluster.AFollower())}, /*forwarding=*/true);

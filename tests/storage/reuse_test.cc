@@ -73,7 +73,7 @@ TEST_CASE("a log that is trimmed as it grows zeroes only the headers of its new 
   CHECK(zeroed == 10 * SegmentHeader::kBytes);
 }
 
-TEST_CASE("while the level is held, the files are those of release 1.0") {
+TEST_CASE("below level 6, the files are those of release 1.0") {
   WornLog machine(std::string(kFullRecordBytes, 'x'), kMaskedSegmentsLevel - 1);
   machine.Add(std::string(1000, 'a'));
   const std::string segment = machine.files.Contents(SegmentPath(kReusedBase));

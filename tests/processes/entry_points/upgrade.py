@@ -82,6 +82,23 @@ def upgrade(kind: str, **settings: object) -> None:
         print(f"{name}: {outcomes.count('ok')} of {len(outcomes)} writes were acknowledged, and are there", flush=True)
 
 
+def upgrade_from_level_5(kind: str) -> None:
+    """Both programs hold level 5, as 1.1's manual advises. The new one takes that for 6, and the old one follows."""
+    with service(kind, QUORATE, OLD) as made:
+        made.found(log_bytes=5000, segment_bytes=8192, level=5)
+        install(made, 1, NEW)
+        require(kind == "host" or made[1].ask("level").must() == "5", "the level has risen under the old leader")
+        for node in IDS[1:]:
+            install(made, node, NEW)
+        eventually("the level is that of the old release", lambda: is_at(made, LAST_RELEASE))
+        require("event=level_max_too_low " in made.logs(), "no process has warned of its hold")
+        for node in IDS:
+            install(made, node, OLD)
+        require(is_at(made, LAST_RELEASE), "the rollback has changed the level")
+        require("event=halt " not in made.logs(), "a process has halted")
+        print(f"{kind}: level 5 has risen to 6, and the old release runs on it", flush=True)
+
+
 def upgrade_onto_new_disks(kind: str) -> None:
     """The supervisor watches only readiness."""
     with service(kind, QUORATE, OLD) as made:
@@ -99,6 +116,7 @@ if __name__ == "__main__":
         kinds = sys.argv[4:] or KINDS
         runs = [processes.submit(upgrade, kind) for kind in kinds]
         runs += [processes.submit(upgrade, kind, release=2) for kind in kinds if kind in ("member", "cluster")]
+        runs += [processes.submit(upgrade_from_level_5, kind) for kind in kinds if kind in ("member", "host")]
         runs += [processes.submit(upgrade_onto_new_disks, kind) for kind in kinds if kind in ("host", "cluster")]
         for run in runs:
             run.result()

@@ -44,7 +44,7 @@ cluster_simulator_test(_recoveries 1..6 7..30 --recoveries)
 cluster_simulator_test(_raft 2..9,2158,270104000857 10..40,143,362,527,576,2104,7343,270105000325,270105000349,270403000186,270403000590,270603000784 --raft)
 cluster_simulator_test(_raft_determinism 1 2..4 --raft --twice)
 cluster_simulator_test(_timers 1,2 3..8 --timers --twice)
-# Each of these recovers a partition without data, which begins at a level whose records have no time.
+# Each of these recovers a partition without data, whose log begins without a level, and so without a time.
 cluster_simulator_test(_timers_without_time 23,141,187 "" --timers)
 cluster_simulator_test(_operator 2..5 6..30 --operator)
 cluster_simulator_test(_operator_determinism 1 "" --operator --twice)
