@@ -77,7 +77,7 @@ struct PartitionDescription {
   int32_t partition_epoch = 0;
   std::vector<NodeId> replicas;  // the preferred leader first
   std::vector<NodeId> isr;
-  // Eligible leader replicas (KIP-966). Absent below level 3 of quorate.version.
+  // Eligible leader replicas (KIP-966). Absent if the server doesn't report them.
   std::optional<std::vector<NodeId>> elr = {};
 };
 
@@ -444,8 +444,7 @@ class AdminClient {
   // already. kVoterNotFound, kNotCaughtUp, kDeadlineExceeded. options.dry_run must be false.
   virtual absl::Status TransferLeadership(std::optional<NodeId> to, const QuorumChangeOptions& options) = 0;
 
-  // ---- From quorate.version 1 on (docs/manual/operations.md). A client that was written before them refuses with
-  // kUnsupportedVersion.
+  // ---- An implementation that lacks one of the following calls refuses it with kUnsupportedVersion.
   virtual absl::StatusOr<std::vector<TopicResult>> CreatePartitions(std::vector<NewPartitions> topics,
                                                                     bool validate_only);
   // All that is in force, in the order of `resources`. What a single broker goes by is asked of that broker.
@@ -483,7 +482,7 @@ class AdminClient {
     return Unsupported();
   }
 
-  // ---- Reassignments, from quorate.version 4 on. Results are sorted by partition.
+  // ---- Reassignments. Results are sorted by partition.
   // Starts or cancels them, and doesn't wait for their completion.
   virtual absl::StatusOr<std::vector<ReassignmentResult>> AlterReassignments(
       const std::vector<NewReassignment>& /*reassignments*/, bool /*allow_replication_factor_change*/) {
@@ -491,7 +490,7 @@ class AdminClient {
   }
   virtual absl::StatusOr<std::vector<ReassignmentDescription>> ListReassignments() { return Unsupported(); }
 
-  // ---- ACLs, SCRAM users and client quotas, from quorate.version 5 on. Changes have a result for each argument.
+  // ---- ACLs, SCRAM users and client quotas. Changes have a result for each argument.
   // Without an authorizer, the calls about ACLs report SECURITY_DISABLED. Creating an ACL that exists is OK.
   virtual absl::StatusOr<std::vector<absl::Status>> CreateAcls(const std::vector<AclBinding>& /*acls*/) {
     return Unsupported();
@@ -593,7 +592,7 @@ class AdminClient {
     return Unsupported();
   }
 
-  // Begins to move replicas between their brokers' directories, from quorate.version 9 on, and has a result for each.
+  // Begins to move replicas between their brokers' directories, and has a result for each.
   // DescribeLogDirs shows the progress. A replica's own directory cancels its move. REPLICA_NOT_AVAILABLE: the broker
   // doesn't have the replica, and will create it in that directory if it gets it before its next restart.
   virtual absl::StatusOr<std::vector<absl::Status>> AlterReplicaLogDirs(
@@ -601,14 +600,14 @@ class AdminClient {
     return Unsupported();
   }
 
-  // ---- Applications' partitions, from quorate.version 10 on.
+  // ---- Applications' partitions.
   virtual absl::StatusOr<PlacementDescription> DescribePlacement() { return Unsupported(); }
   // Makes the controller forget operators' assignments of ownership partitions, past refusals and crashes. It then
   // evens out the owners, even if its automatic balance is off. Returns the number of partitions that the call has
   // moved. It also unpins Raft partitions, and begins the reassignments that even out their replicas.
   virtual absl::StatusOr<int32_t> RebalanceOwners() { return Unsupported(); }
 
-  // ---- Share groups, from quorate.version 9 and Kafka 4.1 on. ListGroups and DeleteGroups cover them too.
+  // ---- Share groups, from Kafka 4.1 on. ListGroups and DeleteGroups cover them too.
   virtual absl::StatusOr<std::vector<GroupDescription>> DescribeShareGroups(
       const std::vector<std::string>& /*groups*/) {
     return Unsupported();

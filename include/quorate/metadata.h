@@ -61,29 +61,11 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 // that two successive releases form one cluster while it is updated (docs/manual/operations.md). It rises by itself,
 // once all nodes know the next level, and never falls.
 //
-//   0: what 0.1 knows
-//   1: records beyond those of brokers, topics and features; requests beyond 0.1's
-//   2: leaders wake their followers, so a partition is dormant on all brokers until it is used
-//   3: eligible leader replicas, recovery from the longest log, replicas that are being added
-//   4: transactions
-//   5: ACLs, SCRAM users and client quotas
-//   6: busy partitions are written straight to their segments
-//   7: history ids, and the record of a quorum recovery
-//   8: topics of an application's data plane
+//   12: what release 1.1 knows. A controller raises older metadata to this level before it decides anything else.
+//   13: safe defaults for replicas, the record of lossy elections, the tombstones of deleted topics
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
-inline constexpr int16_t kQuorateVersionMin = 0;
+inline constexpr int16_t kQuorateVersionMin = 12;
 inline constexpr int16_t kQuorateVersionMax = 13;
-// The first level whose records, messages and disk formats release 0.2 can't read.
-inline constexpr int16_t kQuorateVersionElr = 3;
-inline constexpr int16_t kQuorateVersionTransactions = 4;
-inline constexpr int16_t kQuorateVersionSecurity = 5;
-// The first level whose records release 0.3 can't read.
-inline constexpr int16_t kQuorateVersionRecovery = 7;
-inline constexpr int16_t kQuorateVersionDataPlanes = 8;
-inline constexpr int16_t kQuorateVersionShareGroups = 9;  // and the settings of groups
-// Workers, committed releases, and what the controller remembers about the placement of applications.
-inline constexpr int16_t kQuorateVersionClusterMembers = 10;
-inline constexpr int16_t kQuorateVersionRaftTopics = 11;
 // The first level whose records and rules release 1.1 doesn't know.
 inline constexpr int16_t kQuorateVersionSafeDefaults = 13;
 
@@ -156,7 +138,7 @@ struct PartitionInfo {
   int32_t leader_epoch = 0;     // grows when the leader changes
   int32_t partition_epoch = 0;  // grows at every change
   LeaderRecoveryState recovery = LeaderRecoveryState::kRecovered;
-  // The lists below are subsets of `replicas`, in its order, and empty below kQuorateVersionElr.
+  // The lists below are subsets of `replicas`, in its order.
   //
   // Eligible leader replicas (KIP-966): outside the ISR, but known to have every committed record.
   ReplicaList elr = {};
@@ -164,7 +146,6 @@ struct PartitionInfo {
   ReplicaList adding_replicas = {};
   ReplicaList removing_replicas = {};
   // The leader epoch that began with the last election that may have lost committed records; -1 if there was none.
-  // Elections below kQuorateVersionElr aren't recorded.
   int32_t lossy_leader_epoch = -1;
 
   [[nodiscard]] bool HasReplica(NodeId broker) const;

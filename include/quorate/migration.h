@@ -20,12 +20,12 @@
 namespace quorate {
 
 // A new topic waits for an import if NewTopic::configs has this key. The value becomes the partitions' leader epoch,
-// and must exceed all leader epochs of the imported logs. The key isn't stored. It needs quorate.version 7.
+// and must exceed all leader epochs of the imported logs. The key isn't stored.
 inline constexpr absl::string_view kImportLeaderEpochKey = "quorate.import.leader.epoch";
 inline constexpr int32_t kImportLeaderEpochMax = 1 << 30;
 
-// AlterConfigs stores the id of Kafka's topic under this key, from quorate.version 11 on. An import then refuses the
-// records of another topic of that name, to which the copied offsets don't belong. Descriptions omit the key.
+// AlterConfigs stores the id of Kafka's topic under this key. An import then refuses the records of another topic of
+// that name, to which the copied offsets don't belong. Descriptions omit the key.
 inline constexpr absl::string_view kImportTopicIdKey = "quorate.import.topic.id";
 
 // Returns the error that CreateAcls would give for this binding, because that request has no dry run.

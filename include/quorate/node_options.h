@@ -120,6 +120,7 @@ struct NodeOptions {
   // metadata.max.idle.interval.ms: an idle active controller writes an empty record this often (KIP-835); 0: never.
   absl::Duration metadata_idle_interval = absl::Milliseconds(500);
   // quorate.version.max: as active controller, this node raises quorate.version no further (docs/manual/operations.md).
+  // A value below kQuorateVersionMin counts as that level.
   int16_t quorate_version_max = kQuorateVersionMax;
   // Requests that wait for a leader on this node; over it the answer is kOverloaded.
   size_t waiting_requests_max = 1024;
@@ -149,7 +150,7 @@ struct NodeOptions {
   int data_plane_threads = 1;
   // Whether an exception fails only its shard (Shard::Fail). Otherwise it halts the node.
   bool data_plane_fails_shards = false;
-  // For how long the node goes on renewing a lease after DataPlane::OnHandOver. Needs quorate.version 10.
+  // For how long the node goes on renewing a lease after DataPlane::OnHandOver.
   absl::Duration data_plane_drain = absl::ZeroDuration();
   // For a controller: once a node has been fenced or unregistered for this long, its replicas of applications' topics
   // are rebuilt on other nodes. Replicas of Kafka topics never move by themselves.

@@ -58,8 +58,8 @@ bool AreFoundedApart(const StoredQuorum& a, const StoredQuorum& b);
 // Returns the new quorum's first epoch. After a crash, the directory holds either the old quorum or the new one. Call
 // FormNewQuorum on one directory only.
 //
-// On a Node's directory, the controller completes the recovery at its next start. It raises quorate.version to
-// kQuorateVersionRecovery, or halts if quorate.version.max forbids that. See also kUnconfirmedRecoveryFeature.
+// On a Node's directory, the controller completes the recovery at its next start. See also
+// kUnconfirmedRecoveryFeature.
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage);
 // The same with the caller's source of randomness, for repeatable tests.
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, Random& random);

@@ -103,7 +103,6 @@ constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
     case kafka_errors::kRequestTimedOut:
       return RetryCondition::kLongerTimeout;
     case kafka_errors::kUnknownTopicOrPartition:
-    case kafka_errors::kUnsupportedVersion:  // quorate.version is too low to store records, but may be raised
       return RetryCondition::kFreshMetadata;
     default:
       return RetryCondition::kNone;

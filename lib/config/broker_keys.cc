@@ -129,10 +129,9 @@ constexpr KeyRow kQuorumKeys[] = {
     Int("quorate.leader.priority", kField<&NodeOptions::leader_priority>, Bounds{0, 10},
         "This controller's priority in elections; 0: it leads only as a last resort.")
         .Note("Voters with a higher priority campaign first."),
-    Int("quorate.version.max", kField<&NodeOptions::quorate_version_max>,
-        Bounds{kQuorateVersionMin, kQuorateVersionMax},
+    Int("quorate.version.max", kField<&NodeOptions::quorate_version_max>, Bounds{0, kQuorateVersionMax},
         "The highest level of the feature quorate.version that this controller activates.")
-        .Note("See [upgrade](upgrade.md)."),
+        .Note("A value below 12 counts as 12. See [upgrade](upgrade.md)."),
 };
 
 constexpr KeyRow kMetadataLogKeys[] = {
@@ -262,8 +261,7 @@ constexpr KeyRow kClientKeys[] = {
     ClusterWide(Int("producer.id.expiration.ms", kField<&BrokerOptions::producer_id_expiration>, AtLeast(1),
                     "How long a partition remembers an idle idempotent producer.")),
     ClusterWide(Int("quorate.partition.producers.max", defaults::kPartitionProducersMax, AtLeast(1),
-                    "The most idempotent producers per partition; further producers are refused."))
-        .Note("At most 50,000 apply below `quorate.version` 7."),
+                    "The most idempotent producers per partition; further producers are refused.")),
     Long("quorate.producer.state.bytes", "0", AtLeast(0),
          "The memory for the producers of all replicas on a broker; 0 derives it from the memory limit.")
         .Note("It is then a quarter of that limit, up to 4 GiB. A producer takes 256 bytes per replica."),

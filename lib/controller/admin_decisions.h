@@ -8,6 +8,8 @@
 #ifndef QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
 #define QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
 
+#include <cstdint>
+
 #include "absl/status/statusor.h"
 #include "controller/admin_requests.h"
 #include "controller/bounds.h"
@@ -15,6 +17,7 @@
 #include "controller/draft.h"
 #include "controller/requests.h"
 #include "controller/unclean_recovery.h"
+#include "metadata/slot_set.h"
 
 namespace quorate::controller {
 
@@ -28,8 +31,14 @@ namespace quorate::controller {
 // Returns INVALID_UPDATE_VERSION, with the reason, if a feature can't have the requested level.
 absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesRequest& request, Draft& draft);
 
-// Returns true if this controller's build and configuration allow a higher quorate.version than the cluster has now.
-bool MayRiseFurther(const ControllerConfig& config, const MetadataImage& image);
+// The highest quorate.version that this controller's release and configuration allow. It is at least
+// kQuorateVersionMin.
+int16_t HighestVersion(const ControllerConfig& config);
+
+// Adds the next batch that takes older metadata to kQuorateVersionMin. It waits for no node, because every node that is
+// admitted knows that level. The last batch has the level. Before it come marks for the lossy elections that the oldest
+// levels didn't record, which any controller can continue. No slot below `unmarked` needs a mark; begin with 0.
+void RaiseToMinVersion(const ControllerConfig& config, metadata::Slot& unmarked, Draft& draft);
 
 // Raises the feature quorate.version by one level, if every registered broker, voter and observer supports that level
 // (docs/manual/operations.md). The function never lowers the level.
@@ -42,9 +51,8 @@ RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const Cont
 //
 // These functions keep no state; they add their records to `draft`.
 
-// Each partition succeeds or fails by itself. The whole request fails with UNSUPPORTED_VERSION if quorate.version is
-// too low. One call handles a bounded number of partitions, starting at the index `portion.from`. If partitions remain,
-// it sets `portion.next`.
+// Each partition succeeds or fails by itself. One call handles a bounded number of partitions, starting at the index
+// `portion.from`. If partitions remain, it sets `portion.next`.
 absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassignmentsRequest& request,
                                                               const ControllerConfig& config, const LogReports& reports,
                                                               Portion& portion, Draft& draft);
@@ -52,8 +60,8 @@ absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassig
 // ---- Security -------------------------------------------------------------------------------------------------------
 //
 // Decides changes to ACLs, SCRAM credentials and client quotas, with Kafka's checks and error codes. Each element of a
-// request succeeds or fails by itself. The whole request fails if quorate.version is below kQuorateVersionSecurity. A
-// request that would write too many metadata records also fails as a whole, with POLICY_VIOLATION.
+// request succeeds or fails by itself. A request that would write too many metadata records fails as a whole, with
+// POLICY_VIOLATION.
 //
 // These functions keep no state; they add their records to `draft`.
 

@@ -31,7 +31,6 @@
 #include "metadata/image_state.h"
 #include "metadata/min_isr.h"
 #include "metadata/raft_groups.h"
-#include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/migration.h"
 #include "quorate/status.h"
@@ -47,10 +46,6 @@ using Change = AlterConfigsRequest::Change;
 
 absl::Status InvalidConfig(absl::string_view message) { return MakeKafkaError(wire::kInvalidConfig, message); }
 absl::Status InvalidRequest(absl::string_view message) { return MakeKafkaError(kInvalidRequest, message); }
-
-absl::Status RequireConfigs(const MetadataImage& image) {
-  return metadata::RequireQuorateVersion(image, 1, "Changing configs");
-}
 
 absl::Status CheckLengths(const ConfigMap& values) {
   for (const auto& [key, value] : values) {
@@ -154,48 +149,18 @@ absl::Status Apply(const std::vector<Change>& changes, config::Resource kind, Co
   return absl::OkStatus();
 }
 
-absl::Status CheckValues(const ConfigResource& resource, ConfigMap values, const MetadataImage& image) {
+absl::Status CheckValues(const ConfigResource& resource, ConfigMap values) {
   if (absl::Status bad = CheckLengths(values); !bad.ok()) return bad;
   if (resource.type != ConfigResourceType::kTopic) return config::CheckBrokerConfigs(values, resource.name.empty());
-  if (absl::Status bad = TakeImportTopicId(values, image); !bad.ok()) return bad;
+  if (absl::Status bad = TakeImportTopicId(values); !bad.ok()) return bad;
   return config::CheckTopicConfigs(values);
 }
 
-// Refuses the throttle keys and cordoned.log.dirs while quorate.version is too low, because the cluster may
-// still have nodes of an older release. An older broker would ignore these keys. An older controller would refuse every
-// further change to the resource.
-absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage& image) {
-  for (const auto& [key, value] : values) {
-    if (key != kCordonKey && key != kMoveRateKey && !absl::EndsWith(key, ".replication.throttled.rate")) continue;
-    const absl::string_view text = absl::StripAsciiWhitespace(value);
-    const bool names_directories = key == kCordonKey && !text.empty() && text != "*";
-    const int16_t level = names_directories || key == kMoveRateKey ? metadata::kQuorateVersionDirectoryMoves
-                                                                   : metadata::kQuorateVersionReassignments;
-    if (absl::Status old = metadata::RequireQuorateVersion(image, level, key); !old.ok()) return old;
-    if (names_directories && std::ranges::count(SplitList(text), "*") > 0)
-      return InvalidConfig("cordoned.log.dirs must be either * or a list of directories.");
-  }
-  return absl::OkStatus();
-}
-
-// Refuses the locations of TLS key stores and trust stores while quorate.version is too low. A controller of an older
-// release doesn't know these keys, and would refuse every further change to the resource.
-absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& image) {
-  for (const auto& [key, value] : values) {
-    if (config::FindStoreLocationKey(key) == nullptr) continue;
-    return metadata::RequireQuorateVersion(image, kQuorateVersionSecurity, "Changing the location of a TLS store");
-  }
-  return absl::OkStatus();
-}
-
-// Likewise for connection limits, which an older broker would also ignore, and for the keys of absent features.
-absl::Status CheckLimitKeys(const ConfigResource& resource, const ConfigMap& values, const MetadataImage& image) {
-  if (resource.type != ConfigResourceType::kBroker) return absl::OkStatus();
-  for (const auto& [key, value] : values) {
-    if (!absl::StrContains(key, "max.connection") && config::FindAbsentFeatureKey(key) == nullptr) continue;
-    return metadata::RequireQuorateVersion(image, metadata::kQuorateVersionConnectionLimits, key);
-  }
-  return absl::OkStatus();
+absl::Status CheckCordon(const ConfigMap& values) {
+  const auto found = values.find(kCordonKey);
+  const absl::string_view text = found == values.end() ? "" : absl::StripAsciiWhitespace(found->second);
+  if (text == "*" || std::ranges::count(SplitList(text), "*") == 0) return absl::OkStatus();
+  return InvalidConfig("cordoned.log.dirs must be either * or a list of directories.");
 }
 
 // Refuses a new limit for a listener that none of the resource's brokers has, because it would restrict nobody. A
@@ -225,7 +190,7 @@ absl::Status CheckLimitedListeners(const ConfigResource& resource, const ConfigM
 
 // `present` is null for a new topic. A successor waits for its predecessor's lease, and takes that to be no longer than
 // its own. So a lease can't shrink.
-absl::Status CheckDataPlane(const ConfigMap* present, const ConfigMap& values, const MetadataImage& image) {
+absl::Status CheckDataPlane(const ConfigMap* present, const ConfigMap& values) {
   const TopicKind kind = KindIn(values);
   if (present != nullptr && KindIn(*present) != kind)
     return InvalidConfig(absl::StrCat(kDataPlaneKey, " is fixed when the topic is created."));
@@ -235,14 +200,14 @@ absl::Status CheckDataPlane(const ConfigMap* present, const ConfigMap& values, c
     if (present != nullptr &&
         config::Resolve({.topic = &values}).raft_restore != config::Resolve({.topic = present}).raft_restore)
       return InvalidConfig(absl::StrCat(kRaftRestoreKey, " is fixed when the topic is created."));
-    return metadata::RequireQuorateVersion(image, kQuorateVersionRaftTopics, "A topic of Raft groups");
+    return absl::OkStatus();
   }
   if (values.contains(kRaftRestoreKey))
     return InvalidConfig(absl::StrCat(kRaftRestoreKey, " needs a topic with ", kDataPlaneKey, "=raft."));
   if (!values.contains(kDataPlaneKey)) return absl::OkStatus();
   if (present != nullptr && config::Resolve({.topic = &values}).lease_ms < config::Resolve({.topic = present}).lease_ms)
     return InvalidConfig(absl::StrCat(kLeaseKey, " can't be lowered, because an owner may still hold a longer lease."));
-  return metadata::RequireQuorateVersion(image, kQuorateVersionDataPlanes, kDataPlaneKey);
+  return absl::OkStatus();
 }
 
 // If min.insync.replicas changes, empties the affected partitions' lists of eligible leader replicas (ELR). An ELR
@@ -254,9 +219,7 @@ absl::Status PrepareMinIsr(const ConfigResource& resource, const ConfigMap& pres
     const auto found = map.find(kMinIsrKey);
     return found == map.end() ? absl::string_view() : absl::string_view(found->second);
   };
-  if (draft.image().quorate_version() < kQuorateVersionElr || value_in(present) == value_in(values)) {
-    return absl::OkStatus();
-  }
+  if (value_in(present) == value_in(values)) return absl::OkStatus();
   if (resource.type == ConfigResourceType::kTopic || resource.name.empty()) {
     ClearElrs(resource.name, draft);
   } else if (values.contains(kMinIsrKey)) {
@@ -280,9 +243,7 @@ absl::Status AlterGroup(const AlterConfigsRequest::Resource& requested, bool rep
                         Draft& draft) {
   const MetadataImage& image = draft.image();
   const std::string& name = requested.resource.name;
-  absl::Status status = metadata::RequireQuorateVersion(image, kQuorateVersionShareGroups, "Configuring a group");
-  if (status.ok()) status = CheckChanges(requested.changes);
-  if (!status.ok()) return status;
+  if (absl::Status bad = CheckChanges(requested.changes); !bad.ok()) return bad;
   if (name.empty()) return InvalidRequest("Default group resources are not allowed.");
   if (name.size() > limits::kTopicNameBytesMax || !IsUtf8(name)) {
     return InvalidRequest(
@@ -290,7 +251,7 @@ absl::Status AlterGroup(const AlterConfigsRequest::Resource& requested, bool rep
   }
   const ConfigMap present = image.GroupConfigs(name);
   ConfigMap values = replace ? ConfigMap() : present;
-  status = Apply(requested.changes, config::Resource::kGroup, values);
+  absl::Status status = Apply(requested.changes, config::Resource::kGroup, values);
   if (status.ok()) status = CheckLengths(values);
   if (status.ok()) status = config::CheckGroupConfigs(values, config.properties);
   if (!status.ok()) return status;
@@ -313,14 +274,12 @@ absl::Status AlterOne(const AlterConfigsRequest::Resource& requested, bool repla
   if (!present.ok()) return present.status();
   ConfigMap values = replace ? ConfigMap() : *present;
   if (absl::Status bad = Apply(requested.changes, kind, values); !bad.ok()) return bad;
-  if (absl::Status bad = CheckValues(requested.resource, values, image); !bad.ok()) return bad;
-  if (absl::Status bad = CheckReassignmentKeys(values, image); !bad.ok()) return bad;
-  if (absl::Status bad = CheckStoreLocations(values, image); !bad.ok()) return bad;
-  if (absl::Status bad = CheckLimitKeys(requested.resource, values, image); !bad.ok()) return bad;
+  if (absl::Status bad = CheckValues(requested.resource, values); !bad.ok()) return bad;
+  if (absl::Status bad = CheckCordon(values); !bad.ok()) return bad;
   if (absl::Status unknown = CheckExists(requested.resource, image); !unknown.ok()) return unknown;
   if (absl::Status bad = CheckLimitedListeners(requested.resource, *present, values, config, image); !bad.ok())
     return bad;
-  if (absl::Status bad = CheckDataPlane(&*present, values, image); !bad.ok()) return bad;
+  if (absl::Status bad = CheckDataPlane(&*present, values); !bad.ok()) return bad;
   if (absl::Status bad = PrepareMinIsr(requested.resource, *present, values, draft); !bad.ok()) return bad;
   AddDifferences(requested.resource, *present, values, draft);
   return absl::OkStatus();
@@ -328,10 +287,9 @@ absl::Status AlterOne(const AlterConfigsRequest::Resource& requested, bool repla
 
 }  // namespace
 
-absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& topic, const MetadataImage& image) {
+absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& topic) {
   ConfigMap values;
   if (topic.configs.empty()) return values;
-  if (absl::Status old = RequireConfigs(image); !old.ok()) return old;
   std::vector<absl::string_view> without_value;
   for (const CreateTopicsRequest::Config& config : topic.configs) {
     if (config.key == kImportLeaderEpochKey) continue;  // see ImportEpochOf
@@ -343,14 +301,13 @@ absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& to
     return InvalidConfig(
         absl::StrCat("Null value not supported for topic configs: ", absl::StrJoin(without_value, ",")));
   }
-  if (absl::Status bad = CheckValues({ConfigResourceType::kTopic, topic.name}, values, image); !bad.ok()) return bad;
-  if (absl::Status bad = CheckDataPlane(nullptr, values, image); !bad.ok()) return bad;
+  if (absl::Status bad = CheckValues({ConfigResourceType::kTopic, topic.name}, values); !bad.ok()) return bad;
+  if (absl::Status bad = CheckDataPlane(nullptr, values); !bad.ok()) return bad;
   return values;
 }
 
 absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& request, const ControllerConfig& config,
                                                   Draft& draft) {
-  if (absl::Status old = RequireConfigs(draft.image()); !old.ok()) return old;
   absl::btree_map<ConfigResource, int> times;
   for (const AlterConfigsRequest::Resource& requested : request.resources) ++times[requested.resource];
   AlterConfigsResponse response;
@@ -394,8 +351,7 @@ int32_t MinIsrToPublish(const ControllerConfig& config, const MetadataImage& ima
 }  // namespace
 
 bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image) {
-  return image.quorate_version() >= kQuorateVersionElr && !image.ClusterConfigs().contains(kMinIsrKey) &&
-         MinIsrToPublish(config, image) != kUnsetMinIsr;
+  return !image.ClusterConfigs().contains(kMinIsrKey) && MinIsrToPublish(config, image) != kUnsetMinIsr;
 }
 
 // Sets the cluster-wide min.insync.replicas for the first time.

@@ -22,11 +22,11 @@
 namespace quorate::controller {
 
 // Returns the configuration of a new topic. If a key is given twice, the last value wins. Fails with INVALID_CONFIG if
-// a value is invalid, and with UNSUPPORTED_VERSION while the cluster may have nodes of release 0.1.
-absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& topic, const MetadataImage& image);
+// a value is invalid.
+absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& topic);
 
-// The whole request fails with UNSUPPORTED_VERSION while the cluster may have nodes of release 0.1, or with
-// POLICY_VIOLATION if it has too many changes. The records are added to `draft` even if `validate_only` is set.
+// The whole request fails with POLICY_VIOLATION if it has too many changes. The records are added to `draft` even if
+// `validate_only` is set.
 absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& request, const ControllerConfig& config,
                                                   Draft& draft);
 
@@ -49,8 +49,7 @@ std::vector<std::string> SplitList(absl::string_view list);
 
 // Returns true if the metadata has no cluster-wide min.insync.replicas yet, although a configuration file has a value
 // that the other nodes must follow. PublishMinIsr then writes that value to the metadata. The controller's own file
-// counts first, and then the registered brokers' highest value (metadata/default_replicas.h). The result is always
-// false until quorate.version reaches kQuorateVersionElr.
+// counts first, and then the registered brokers' highest value (metadata/default_replicas.h).
 bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image);
 void PublishMinIsr(const ControllerConfig& config, Draft& draft);
 

@@ -29,6 +29,7 @@
 #include "controller/topics.h"
 #include "metadata/image_builder.h"
 #include "metadata/log_doubt.h"
+#include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "wire/messages/quorate.h"
@@ -42,6 +43,11 @@ absl::Status Inactive() {
   detail.outcome = Outcome::kNotApplied;
   detail.kafka_error = kNotController;
   return MakeError(detail, "The controller of this node isn't the active one.");
+}
+
+absl::Status RaisingVersion() {
+  return MakeError({.reason = Reason::kNoLeader, .outcome = Outcome::kNotApplied, .kafka_error = kNotController},
+                   absl::StrCat("The controller is still raising quorate.version to ", kQuorateVersionMin, "."));
 }
 
 // Whether a registration has the epoch that its place in the log gives it, or amends one that has.
@@ -83,6 +89,7 @@ Controller::Controller(ControllerConfig config, Random& random)
 void Controller::Claim(MetadataImagePtr committed, Epoch epoch, Instant now) {
   uncommitted_ = std::move(committed);
   epoch_ = epoch;
+  unmarked_ = 0;
   suspicions_.Clear();
   balance_.Begin(now);
   placement_.Begin(*uncommitted_);
@@ -117,6 +124,8 @@ void Controller::Renounce() {
 template <typename Response, typename Decide>
 absl::StatusOr<Decision<Response>> Controller::Make(const RequestContext& ctx, Decide decide, NodeId stopping) {
   if (!active()) return Inactive();
+  constexpr bool kIsRequest = !std::is_same_v<Response, BootstrapResponse> && !std::is_same_v<Response, TickResponse>;
+  if (kIsRequest && AwaitsMinVersion()) return RaisingVersion();
   if (ctx.next_offset < uncommitted_->provenance().end) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("The next record can't be at offset ", ctx.next_offset.value(), ": records up to ",
@@ -142,23 +151,26 @@ absl::StatusOr<Decision<Response>> Controller::Make(const RequestContext& ctx, D
   return decision;
 }
 
+void Controller::ReachMinVersion(Draft& draft) {
+  if (metadata::IsBelowMinVersion(draft.image())) return RaiseToMinVersion(config_, unmarked_, draft);
+  draft.Add(metadata::FeatureLevelRecord{std::string(kMetadataVersionFeature), config_.bootstrap_metadata_version});
+  draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), HighestVersion(config_)});
+  // Only in the cluster's first batch, so that a user who is deleted later doesn't come back.
+  for (const ScramUser& user : config_.bootstrap_users) {
+    draft.Add(metadata::ScramCredentialRecord{user.name, user.mechanism, user.credential});
+  }
+}
+
 absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestContext& ctx, bool recovers) {
   return Make<BootstrapResponse>(ctx, [&](Draft& draft) -> absl::StatusOr<BootstrapResponse> {
-    if (draft.image().FeatureLevel(kMetadataVersionFeature) == 0) {
-      draft.Add(metadata::FeatureLevelRecord{std::string(kMetadataVersionFeature), config_.bootstrap_metadata_version});
-      if (config_.quorate_version_max > 0) {
-        draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), config_.quorate_version_max});
-      }
-      // Only in the cluster's first batch, so that a user who is deleted later doesn't come back.
-      if (config_.quorate_version_max >= kQuorateVersionSecurity) {
-        for (const ScramUser& user : config_.bootstrap_users) {
-          draft.Add(metadata::ScramCredentialRecord{user.name, user.mechanism, user.credential});
-        }
-      }
+    // A recovery must be in the first batch. It raises older metadata by itself.
+    if (AwaitsMinVersion() && !(recovers && metadata::IsBelowMinVersion(draft.image()))) {
+      ReachMinVersion(draft);
+      if (!recovers) return BootstrapResponse{};
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }
     if (recovers) {
-      if (absl::Status status = RecordRecovery(config_, epoch_, random_, draft); !status.ok()) return status;
+      if (absl::Status status = RecordRecovery(epoch_, random_, draft); !status.ok()) return status;
       return BootstrapResponse{};
     }
     sweeper_.Decide(draft);
@@ -343,7 +355,9 @@ absl::StatusOr<Decision<RaiseVersionResponse>> Controller::RaiseVersion(const Ra
   });
 }
 
-bool Controller::MayRaiseVersion() const { return active() && MayRiseFurther(config_, *uncommitted_); }
+bool Controller::MayRaiseVersion() const {
+  return active() && !AwaitsMinVersion() && uncommitted_->quorate_version() < HighestVersion(config_);
+}
 
 void Controller::Hear(NodeId broker, BrokerEpoch epoch, Instant when) {
   const BrokerInfo* known = active() ? uncommitted_->FindBroker(broker) : nullptr;
@@ -354,6 +368,10 @@ void Controller::Hear(NodeId broker, BrokerEpoch epoch, Instant when) {
 
 absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ctx) {
   return Make<TickResponse>(ctx, [&](Draft& draft) -> absl::StatusOr<TickResponse> {
+    if (AwaitsMinVersion()) {
+      ReachMinVersion(draft);
+      return TickResponse{};
+    }
     TickResponse response{FenceSilent(config_, reports_, ctx.now, sessions_, draft)};
     sweeper_.Advance(*uncommitted_);  // further than a slice's worth of looks, if nothing is to be done there
     if (!sweeper_.pending()) {
@@ -376,12 +394,14 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
 
 Instant Controller::NextDeadline() const {
   if (!active()) return Instant::Infinite();
-  if (sweeper_.pending() || defaults_due_) return {};
+  if (has_sweeps() || defaults_due_) return {};
   return std::min(
       {NextSessionEnd(), silent_workers_.next_deadline(), balance_.next_deadline(), placement_.next_deadline()});
 }
 
-Instant Controller::NextSessionEnd() const { return active() ? sessions_.NextDeadline() : Instant::Infinite(); }
+Instant Controller::NextSessionEnd() const {
+  return active() && !AwaitsMinVersion() ? sessions_.NextDeadline() : Instant::Infinite();
+}
 
 absl::Status Controller::Replay(absl::Span<const metadata::Record> records, Offset base_offset, Epoch epoch,
                                 uint64_t number) {

@@ -65,6 +65,7 @@
 #include "controller/unclean_recovery.h"
 #include "controller/workers.h"
 #include "metadata/records.h"
+#include "metadata/slot_set.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 
@@ -91,7 +92,9 @@ class Controller {
   // The image that decisions are made against; null while inactive.
   [[nodiscard]] const MetadataImagePtr& uncommitted() const { return uncommitted_; }
 
-  // The first records of a new cluster, and what a former controller left half done; mostly none.
+  // The first records of a new cluster, and what a former controller left half done; mostly none. Older metadata are
+  // raised to kQuorateVersionMin. If that takes several batches, Tick makes the others, and all requests are refused
+  // with NOT_CONTROLLER meanwhile.
   // `recovers`: the log has had no metadata record since a quorum recovery (controller/recovery.h). The controller must
   // then decide nothing else until the log has taken these records.
   absl::StatusOr<Decision<BootstrapResponse>> Bootstrap(const RequestContext& ctx, bool recovers = false);
@@ -155,7 +158,7 @@ class Controller {
   [[nodiscard]] Instant NextDeadline() const;
   // The same, if what is left to be done at partitions can wait.
   [[nodiscard]] Instant NextSessionEnd() const;
-  [[nodiscard]] bool has_sweeps() const { return sweeper_.pending(); }
+  [[nodiscard]] bool has_sweeps() const { return sweeper_.pending() || AwaitsMinVersion(); }
 
   // The log took `records` of a decision, at `base_offset` in `epoch`. With the decision's number, and all its records,
   // nothing is worked out twice.
@@ -170,6 +173,10 @@ class Controller {
  private:
   template <typename Response, typename Decide>
   absl::StatusOr<Decision<Response>> Make(const RequestContext& ctx, Decide decide, NodeId stopping = kNoNode);
+  [[nodiscard]] bool AwaitsMinVersion() const {
+    return active() && uncommitted_->quorate_version() < kQuorateVersionMin;
+  }
+  void ReachMinVersion(Draft& draft);
   // `record` took effect.
   void Note(const metadata::Record& record);
   void NoteBroker(NodeId id);
@@ -198,6 +205,7 @@ class Controller {
   Epoch epoch_;
   MetadataImagePtr uncommitted_;
   Prospect prospect_;
+  metadata::Slot unmarked_ = 0;  // see RaiseToMinVersion
   uint64_t unclean_elections_ = 0;
   bool defaults_due_ = false;   // min.insync.replicas is to be published, or a partition is to grow
   bool may_shut_down_ = false;  // a broker in controlled shutdown has, or had, partitions to leave

@@ -41,8 +41,7 @@ size_t FactorToGrowTo(const ControllerConfig& config, const MetadataImage& image
   const std::array<int32_t, kInternalTopics.size()> of_internal = {
       config.offsets_replication_factor, config.transactions_replication_factor, config.share_state_replication_factor};
   for (size_t i = 0; i < kInternalTopics.size(); ++i) {
-    if (topic.name != kInternalTopics[i]) continue;
-    return image.quorate_version() < kQuorateVersionElr ? 0 : static_cast<size_t>(of_internal[i]);
+    if (topic.name == kInternalTopics[i]) return static_cast<size_t>(of_internal[i]);
   }
   // Restored metadata may have forgotten an operator's choice.
   if (metadata::FactorChoiceOf(image, topic.id) != FactorChoice::kCluster || image.has_unconfirmed_recovery()) return 0;

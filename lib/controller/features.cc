@@ -1,16 +1,21 @@
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "controller/admin_decisions.h"
 #include "controller/errors.h"
 #include "metadata/derived_features.h"
+#include "metadata/image_state.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {
 namespace {
 
 using RequestedFeature = UpdateFeaturesRequest::Feature;
+
+// Below this quorate.version, no controller has marked its lossy elections.
+constexpr int16_t kFirstLevelWithMarks = 3;
 
 const metadata::DerivedFeature* FindDerivedFeature(absl::string_view name) {
   const auto* const found = std::ranges::find(metadata::kDerivedFeatures, name, &metadata::DerivedFeature::name);
@@ -26,10 +31,8 @@ std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage
   const int16_t present = image.FeatureLevel(requested.name);
   if (requested.level < 0) return "A feature version cannot be less than 0.";
   if (const metadata::DerivedFeature* const derived = FindDerivedFeature(requested.name)) {
-    const bool is_on = image.quorate_version() >= derived->since;
-    if (requested.level == (is_on ? derived->level : 0)) return {};
-    return absl::StrCat("It can't be changed: its level is ", derived->level,
-                        is_on ? "" : absl::StrCat(" once quorate.version reaches ", derived->since), ".");
+    if (requested.level == derived->level) return {};
+    return absl::StrCat("It can't be changed: its level is ", derived->level, ".");
   }
   if (requested.name == kUnconfirmedRecoveryFeature) {
     return requested.level > present ? "Only a quorum recovery sets it." : "";
@@ -68,21 +71,12 @@ int16_t MaxQuorateVersionOf(const BrokerInfo& broker) {
   return 0;  // a broker of release 0.1 doesn't advertise this feature
 }
 
-// Returns true if a replica on the broker may have missed an unclean election. The winner of an unclean election may
-// lack committed records. The other replicas must truncate those records before they can follow the winner. A replica
-// in the ISR has already done so, but a replica outside the ISR may not have.
-//
-// quorate.version must not rise to 3 while a replica may still have to truncate. From version 3 on, a replica truncates
-// committed records only if the metadata marks the election as unclean. Elections from before version 3 have no mark,
-// so the replica would refuse to truncate.
-bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
-  if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
-  bool missed = false;
-  image.ForEachReplicaOf(broker, [&](const PartitionId&, const PartitionInfo& partition) {
-    missed = partition.leader_epoch > 0 && !partition.InIsr(broker);
-    return !missed;
-  });
-  return missed;
+// The winner of an unclean election may lack committed records, which the other replicas must then truncate. They do so
+// only if the metadata mark an election after their last epoch as lossy. A member of the ISR has already truncated.
+bool MayHaveMissedElection(const metadata::PartitionState& state, PartitionInfo& partition) {
+  if (state.free() || state.leader_epoch() == 0) return false;
+  state.UnpackInto(partition);
+  return partition.isr.size() < partition.replicas.size() && partition.lossy_leader_epoch < partition.leader_epoch;
 }
 
 }  // namespace
@@ -101,14 +95,29 @@ absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesReques
   return UpdateFeaturesResponse{};
 }
 
-bool MayRiseFurther(const ControllerConfig& config, const MetadataImage& image) {
-  return image.quorate_version() < std::min(config.quorate_version_max, kQuorateVersionMax);
+int16_t HighestVersion(const ControllerConfig& config) {
+  return std::clamp(config.quorate_version_max, kQuorateVersionMin, kQuorateVersionMax);
+}
+
+void RaiseToMinVersion(const ControllerConfig& config, metadata::Slot& unmarked, Draft& draft) {
+  const metadata::TopicsState& topics = draft.image().state().topics();
+  const bool needs_marks = draft.image().quorate_version() < kFirstLevelWithMarks;
+  PartitionInfo partition;
+  for (metadata::Slot slot = unmarked; needs_marks && slot < topics.partitions.size(); ++slot) {
+    if (!MayHaveMissedElection(topics.partitions[slot], partition)) continue;
+    if (draft.size() == 0) unmarked = slot;  // no further, because the log may refuse this batch
+    if (draft.size() >= config.slice_records) return;
+    metadata::PartitionChangeRecord mark{topics.IdOf(topics.partitions[slot]), {}, {}, {}, {}};
+    mark.lossy_leader_epoch = partition.leader_epoch;
+    draft.Add(std::move(mark));
+  }
+  draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionMin});
 }
 
 RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const ControllerConfig& config, Draft& draft) {
   const MetadataImage& image = draft.image();
   RaiseVersionResponse response{image.quorate_version(), {}};
-  if (!MayRiseFurther(config, image)) return response;
+  if (response.level >= HighestVersion(config)) return response;
   const auto next = static_cast<int16_t>(response.level + 1);
   const auto wait_for = [&](absl::string_view what, NodeId id, int16_t known) {
     response.waits_for = absl::StrCat(what, " ", id.value(), " knows levels up to ", known);
@@ -118,11 +127,7 @@ RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const Cont
     return response;
   }
   image.ForEachBroker([&](const BrokerInfo& broker) {
-    if (MaxQuorateVersionOf(broker) < next) {
-      wait_for("the registered broker", broker.id, MaxQuorateVersionOf(broker));
-    } else if (next == kQuorateVersionElr && MayHaveMissedElection(image, broker.id)) {
-      response.waits_for = absl::StrCat("broker ", broker.id.value(), " has replicas that aren't in sync");
-    }
+    if (MaxQuorateVersionOf(broker) < next) wait_for("the registered broker", broker.id, MaxQuorateVersionOf(broker));
     return response.waits_for.empty();
   });
   if (!response.waits_for.empty()) return response;

@@ -19,11 +19,10 @@
 namespace quorate::controller {
 
 // Returns the value of kImportLeaderEpochKey, or nullopt for an ordinary topic.
-absl::StatusOr<std::optional<int32_t>> ImportEpochOf(const CreateTopicsRequest::Topic& topic,
-                                                     const MetadataImage& image);
+absl::StatusOr<std::optional<int32_t>> ImportEpochOf(const CreateTopicsRequest::Topic& topic);
 
 // Checks kImportTopicIdKey among a topic's `values`, and removes it, because it is no setting.
-absl::Status TakeImportTopicId(ConfigMap& values, const MetadataImage& image);
+absl::Status TakeImportTopicId(ConfigMap& values);
 
 // Makes a new partition wait for its import.
 void AwaitImport(int32_t leader_epoch, PartitionInfo& partition);

@@ -147,15 +147,14 @@ absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Dra
     if (!partition.ok()) return partition.status();
     partitions.push_back(*std::move(partition));
   }
-  const absl::StatusOr<int32_t> first_epoch = kind == TopicKind::kRecords ? 0 : EndTermsForGrowth(*topic, *more, draft);
-  if (!first_epoch.ok()) return first_epoch.status();
+  const int32_t first_epoch = kind == TopicKind::kRecords ? 0 : EndTermsForGrowth(*topic, draft);
   int32_t index = present;
   const int32_t recovery_epoch = metadata::LastRecovery(image).leader_epoch;
   for (PartitionInfo& partition : partitions) {
     // The history that a quorum recovery lost may have had this partition, and brokers may still hold its log.
     if (recovery_epoch > 0)
       partition.leader_epoch = partition.lossy_leader_epoch = partition.partition_epoch = recovery_epoch + 1;
-    partition.leader_epoch = std::max(partition.leader_epoch, *first_epoch);
+    partition.leader_epoch = std::max(partition.leader_epoch, first_epoch);
     draft.Add(metadata::PartitionRecord{{topic->id, index++}, std::move(partition)});
   }
   if (!requested.assignments.has_value()) return absl::OkStatus();

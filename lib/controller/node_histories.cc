@@ -140,8 +140,7 @@ uint64_t ServiceOf(const BrokerInfo& broker) {
 }
 
 void RecordComingsAndGoings(const MetadataImage& before, NodeId stopping, Draft& draft) {
-  if (metadata::PlacementOf(before).topics().empty() || before.quorate_version() < kQuorateVersionClusterMembers)
-    return;
+  if (metadata::PlacementOf(before).topics().empty()) return;
   std::map<NodeId, bool> serves;
   for (const metadata::Record& record : draft.records()) {
     if (const auto* change = std::get_if<metadata::BrokerRegistrationChangeRecord>(&record))

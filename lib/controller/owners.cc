@@ -71,6 +71,9 @@ void ReplaceStandbys(const PartitionId& id, const PartitionInfo& current, const 
   draft.Add(std::move(record));
 }
 
+// Whether the metadata keep an operator's assignments of such a topic.
+bool KeepsPins(TopicKind kind) { return kind == TopicKind::kRaft || kind == TopicKind::kOwnership; }
+
 }  // namespace
 
 std::optional<metadata::PartitionChangeRecord> BuildOwnerChange(Placer& placer, const PartitionId& id,
@@ -92,9 +95,7 @@ std::optional<metadata::PartitionChangeRecord> BuildOwnerChange(Placer& placer, 
   if (owner == kNoNode && target.mode == ElectionMode::kPreferred && may_own(replicas.front()))
     owner = replicas.front();
   if (owner == kNoNode && may_stay) owner = current.leader;
-  // At a level without pins, any list may be an operator's.
-  if (owner == kNoNode && (target.reassigns || !KeepsPins(image, TopicKind::kOwnership)))
-    owner = FirstAmong(replicas, may_own);
+  if (owner == kNoNode && target.reassigns) owner = FirstAmong(replicas, may_own);
   if (owner == kNoNode && pin != nullptr)
     owner = FirstAmong(pin->nodes, [&](NodeId broker) { return may_own(broker) && placer.Welcomes(id, broker); });
   if (owner == kNoNode) owner = placer.ChooseLeader(id, replicas, is_candidate);
@@ -123,7 +124,7 @@ void RepairOwnership(const PartitionId& id, const ReplicaList& overdue, bool may
   const metadata::PinRecord* const pin = metadata::PlacementOf(image).pins().Find(id);
   if (pin == nullptr) {
     if (AddOwnerChange(id, current, kNoNode, draft) || current.leader == kNoNode) return;
-    if (KeepsPins(image, TopicKind::kOwnership)) ReplaceStandbys(id, current, overdue, draft);
+    ReplaceStandbys(id, current, overdue, draft);
   } else if (std::ranges::all_of(pin->nodes, [&](NodeId node) { return HostsOwnership(image, id, node); })) {
     const auto takes_it = [&](NodeId node) {
       if (node == current.leader) return IsActive(image, node);
@@ -147,19 +148,14 @@ size_t BalanceOwners(const ControllerConfig& config, Draft& draft) {
   return moves;
 }
 
-bool KeepsPins(const MetadataImage& image, TopicKind kind) {
-  if (kind == TopicKind::kRaft) return true;
-  return kind == TopicKind::kOwnership && image.quorate_version() >= kQuorateVersionClusterMembers;
-}
-
 void PinAssignments(PartitionId first, TopicKind kind, const std::vector<ReplicaList>& assignments, Draft& draft) {
-  if (!KeepsPins(draft.image(), kind)) return;
+  if (!KeepsPins(kind)) return;
   for (const ReplicaList& nodes : assignments) draft.Add(metadata::PinRecord{{first.topic, first.partition++}, nodes});
 }
 
 void PinReassignment(const PartitionId& id, const PartitionInfo& current, const ReplicaList& target, Draft& draft) {
   const MetadataImage& image = draft.image();
-  if (!KeepsPins(image, image.KindOf(id.topic))) return;
+  if (!KeepsPins(image.KindOf(id.topic))) return;
   const metadata::PlacementSection& placement = metadata::PlacementOf(image);
   const metadata::PinRecord* const former = placement.pins().Find(id);
   // A decommission and a change of the replication factor choose nodes without meaning them.

@@ -30,8 +30,6 @@ void RepairOwnership(const PartitionId& id, const ReplicaList& overdue, bool may
 // Adds a slice of the moves that even out the owners' loads, and returns their number. The draft must be settled.
 size_t BalanceOwners(const ControllerConfig& config, Draft& draft);
 
-// Whether the metadata keep an operator's assignments of such a topic.
-bool KeepsPins(const MetadataImage& image, TopicKind kind);
 // An operator has named the replicas of the new partitions from `first` on.
 void PinAssignments(PartitionId first, TopicKind kind, const std::vector<ReplicaList>& assignments, Draft& draft);
 // An operator has reassigned the partition from `current` to `target`.

@@ -72,8 +72,7 @@ ReplicaList EligibleBeside(const ReplicaList& isr, const PartitionInfo& current,
 bool IsUnreportedSole(const PartitionInfo& current, const PartitionTarget& target, const PartitionRules& rules) {
   if (current.replicas.size() != 1 || current.leader != kNoNode || rules.kind != TopicKind::kRecords) return false;
   const BrokerInfo* broker = rules.image->FindBroker(current.replicas.front());
-  return broker != nullptr && broker->id != target.best_log && rules.level >= metadata::kQuorateVersionDoubts &&
-         metadata::DoubtOf(*broker) == metadata::LogDoubt::kLost;
+  return broker != nullptr && broker->id != target.best_log && metadata::DoubtOf(*broker) == metadata::LogDoubt::kLost;
 }
 
 // The members of the ISR and the ELR that may not use their places yet.
@@ -163,7 +162,6 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   if (rules.kind == TopicKind::kRaft) return WithdrawHints(id, current, acceptable);
   if (KeepsAwaitingImport(current, target)) return std::nullopt;
   metadata::PartitionChangeRecord record{id, {}, {}, {}, {}};
-  const bool has_elr = rules.level >= kQuorateVersionElr;
   ReplicaList isr = InReplicaOrder(current.replicas, target.isr);
   ReplicaList elr = current.elr;
   std::erase(isr, target.distrusted);
@@ -183,9 +181,6 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
     std::erase_if(isr, [&](NodeId member) { return !is_trusted(member); });
     if (isr.empty()) isr = {election.leader};
   }
-  // The last member stays where no other replica can hold records: at level 0 there are none. Otherwise the partition
-  // waits with an empty ISR, which release 0.2 understands, too.
-  if (isr.empty() && (rules.level == 0 || (!has_elr && current.replicas.size() == 1))) isr = current.isr;
 
   Confirmation confirmation;
   if (target.cancels_reassignment) {
@@ -197,18 +192,16 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   const ReplicaList& replicas = record.replicas.has_value() ? *record.replicas : current.replicas;
   // Replicas that are being added don't raise the minimum, or a growing partition would refuse writes.
   const size_t replica_count = replicas.size() - record.adding_replicas.value_or(current.adding_replicas).size();
-  if (has_elr) {
-    // These are the replicas after the change, so a reassignment that lowers the minimum also clears the list.
-    const auto min_isr = static_cast<size_t>(MinIsrFor(MinIsrUnder(rules, election.leader), replica_count));
-    // After a lossy election the leader's log is the only measure of completeness.
-    const bool watermark_stands = !lossy && isr.size() < std::min(min_isr, replica_count);
-    elr = watermark_stands ? EligibleBeside(isr, current, target.distrusted) : ReplicaList();
-    std::erase_if(elr, [&](NodeId replica) { return !IsAmong(replicas, replica); });
-    // A running member that lost the comparison of logs may lack committed records.
-    std::erase_if(elr, [&](NodeId id) { return is_doubted(id) && current.InIsr(id) && acceptable(id); });
-    if (elr != current.elr) record.elr = std::move(elr);
-    if (lossy) record.lossy_leader_epoch = current.leader_epoch + 1;
-  }
+  // These are the replicas after the change, so a reassignment that lowers the minimum also clears the list.
+  const auto min_isr = static_cast<size_t>(MinIsrFor(MinIsrUnder(rules, election.leader), replica_count));
+  // After a lossy election the leader's log is the only measure of completeness.
+  const bool watermark_stands = !lossy && isr.size() < std::min(min_isr, replica_count);
+  elr = watermark_stands ? EligibleBeside(isr, current, target.distrusted) : ReplicaList();
+  std::erase_if(elr, [&](NodeId replica) { return !IsAmong(replicas, replica); });
+  // A running member that lost the comparison of logs may lack committed records.
+  std::erase_if(elr, [&](NodeId id) { return is_doubted(id) && current.InIsr(id) && acceptable(id); });
+  if (elr != current.elr) record.elr = std::move(elr);
+  if (lossy) record.lossy_leader_epoch = current.leader_epoch + 1;
   if (election.leader != current.leader) record.leader = election.leader;
   // Each member of the new ISR is as safe a successor as the elected one, so an application gets the least loaded.
   const bool fails_over = current.leader != kNoNode && election.leader != kNoNode && !IsAmong(isr, current.leader);

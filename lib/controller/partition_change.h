@@ -53,7 +53,7 @@ struct PartitionTarget {
 
 // The part of the metadata that the rules depend on.
 struct PartitionRules {
-  int16_t level = 0;                     // of quorate.version
+  int16_t level = kQuorateVersionMin;    // of quorate.version
   int32_t min_isr = 1;                   // a setting (metadata/min_isr.h)
   int32_t recovery_epoch = 0;            // RecoveryRecord::leader_epoch
   const MetadataImage* image = nullptr;  // for the brokers' doubts; null: there are none
@@ -80,7 +80,7 @@ bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr,
 
 // The record that begins to move the partition to the replicas `target`. It keeps its present replicas until the new
 // ones are in sync. A reassignment in progress is superseded, and its adding replicas stay marked as such, so that a
-// cancellation returns to the original replicas. Needs kQuorateVersionElr.
+// cancellation returns to the original replicas.
 metadata::PartitionChangeRecord BeginReassignment(const PartitionId& id, const PartitionInfo& current,
                                                   const ReplicaList& target);
 

@@ -58,10 +58,9 @@ class PartitionSweeper::Scan {
         reports_(reports),
         topics_(image_.state().topics()),
         unclean_(config, image_) {
-    const bool heeds_doubts = image_.quorate_version() >= metadata::kQuorateVersionDoubts;
     image_.ForEachBroker([&](const BrokerInfo& broker) {
       if (broker.active()) active_.insert(broker.id);
-      if (heeds_doubts && metadata::DoubtOf(broker) != metadata::LogDoubt::kNone) doubted_.insert(broker.id);
+      if (metadata::DoubtOf(broker) != metadata::LogDoubt::kNone) doubted_.insert(broker.id);
       return true;
     });
     left_ = config.slice_records * kChecksPerRecord;

@@ -49,8 +49,6 @@ void PlacementUpkeep::WakeGroupBalance(const MetadataImage& image) {
 }
 
 void PlacementUpkeep::Note(const metadata::Record& record, const MetadataImage& image) {
-  // Without pins, each pass undoes an operator's moves. Only the brokers' changes then cause one.
-  const auto has_pins = [&image] { return KeepsPins(image, TopicKind::kOwnership); };
   if (const auto* state = std::get_if<metadata::BrokerRegistrationChangeRecord>(&record)) {
     NoteBroker(state->broker, image);
   } else if (const auto* registration = std::get_if<metadata::RegisterBrokerRecord>(&record)) {
@@ -63,12 +61,12 @@ void PlacementUpkeep::Note(const metadata::Record& record, const MetadataImage& 
   } else if (std::holds_alternative<metadata::FeatureLevelRecord>(record)) {
     WakeGroupBalance(image);  // it may confirm a recovery
   } else if (const auto* setting = std::get_if<metadata::ConfigRecord>(&record)) {
-    if (setting->key == kCordonKey || (setting->key == kDataPlaneKey && has_pins())) Restart(image);
+    if (setting->key == kCordonKey || setting->key == kDataPlaneKey) Restart(image);
   } else if (std::holds_alternative<metadata::UnregisterBrokerRecord>(record) ||
              std::holds_alternative<metadata::RemoveTopicRecord>(record) ||
              std::holds_alternative<metadata::PinRecord>(record) ||
              std::holds_alternative<metadata::RefusalsRecord>(record)) {
-    if (has_pins()) Restart(image);
+    Restart(image);
   }
 }
 

@@ -38,7 +38,7 @@ metadata::RaftGroupRecord NewRaftGroup(const PartitionId& id, const ReplicaList&
   metadata::RaftGroupRecord group{.id = id, .recovery_epoch = metadata::LastRecovery(image).leader_epoch};
   for (const NodeId node : replicas)
     group.founders.push_back({node, *metadata::RaftDiskIn(image.FindBroker(node)->features)});
-  if (replicas.size() > 1 && image.quorate_version() >= metadata::kQuorateVersionLateFounders) {
+  if (replicas.size() > 1) {
     for (const NodeId node : replicas) group.founders.push_back(metadata::YetToBegin(node));
   }
   return group;

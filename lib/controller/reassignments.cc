@@ -16,7 +16,6 @@
 #include "metadata/log_doubt.h"
 #include "metadata/placement_section.h"
 #include "metadata/raft_groups.h"
-#include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/migration.h"
 #include "quorate/status.h"
@@ -196,9 +195,6 @@ absl::Status AlterReassignment(const AlterReassignmentsRequest::Partition& reque
 absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassignmentsRequest& request,
                                                               const ControllerConfig& config, const LogReports& reports,
                                                               Portion& portion, Draft& draft) {
-  const absl::Status old =
-      metadata::RequireQuorateVersion(draft.image(), metadata::kQuorateVersionReassignments, "Reassigning partitions");
-  if (!old.ok()) return old;
   AlterReassignmentsResponse response;
   absl::btree_set<std::pair<absl::string_view, int32_t>> seen;
   for (size_t i = portion.from; i < request.partitions.size(); ++i) {

@@ -47,13 +47,7 @@ bool EndsImport(const MetadataImage& image) {
 
 }  // namespace
 
-absl::Status RecordRecovery(const ControllerConfig& config, Epoch quorum_epoch, Random& random, Draft& draft) {
-  if (config.quorate_version_max < kQuorateVersionRecovery) {
-    return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                     absl::StrCat("a quorum recovery needs level ", kQuorateVersionRecovery,
-                                  " of quorate.version, but quorate.version.max is ", config.quorate_version_max,
-                                  ": remove that setting, run this release on all nodes, and start this node again"));
-  }
+absl::Status RecordRecovery(Epoch quorum_epoch, Random& random, Draft& draft) {
   const int64_t epoch =
       std::max(quorum_epoch.value() * kLeaderEpochsPerQuorumEpoch, HighestNumber(draft) + kLeaderEpochJumpMin) +
       static_cast<int64_t>(random.Below(kLeaderEpochsPerQuorumEpoch));
@@ -62,9 +56,9 @@ absl::Status RecordRecovery(const ControllerConfig& config, Epoch quorum_epoch, 
                      "too few leader epochs are left for a quorum recovery: import the partitions into a new cluster "
                      "(quorate storage import-partition)");
   }
-  // The level can't wait for the other nodes, which may be lost. A node of an older release is refused from now on.
-  if (draft.image().quorate_version() < kQuorateVersionRecovery) {
-    draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionRecovery});
+  // Older metadata need no marks first (RaiseToMinVersion), because the recovery marks every partition as lossy.
+  if (draft.image().quorate_version() < kQuorateVersionMin) {
+    draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionMin});
   }
   draft.Add(metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature),
                                          EndsImport(draft.image()) ? kRecoveryEndedImport : int16_t{1}});

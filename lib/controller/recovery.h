@@ -15,7 +15,6 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
-#include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/requests.h"
 #include "quorate/environment.h"
@@ -28,7 +27,7 @@ namespace quorate::controller {
 inline constexpr int16_t kRecoveryEndedImport = 2;
 
 // Adds the records of a recovery. An error means that the controller must not serve, and names the remedy.
-absl::Status RecordRecovery(const ControllerConfig& config, Epoch quorum_epoch, Random& random, Draft& draft);
+absl::Status RecordRecovery(Epoch quorum_epoch, Random& random, Draft& draft);
 
 // Returns the broker epoch of a registration at `offset`. It is also the highest epoch that a broker knows of when it
 // has applied the log up to `offset`.

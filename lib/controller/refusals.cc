@@ -24,7 +24,6 @@ constexpr absl::Duration kRefusalMemory = absl::Minutes(10);
 
 int32_t RecordRefusal(const PartitionId& id, const PartitionInfo& current, Draft& draft) {
   const MetadataImage& image = draft.image();
-  if (image.quorate_version() < kQuorateVersionClusterMembers) return 0;
   const metadata::RefusalsRecord* const known = metadata::PlacementOf(image).refusals().Find(id);
   metadata::RefusalsRecord record = known != nullptr ? *known : metadata::RefusalsRecord{id};
   if (record.is_recent && record.leader_epoch == current.leader_epoch) return record.count;

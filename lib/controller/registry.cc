@@ -20,7 +20,6 @@
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
 #include "metadata/log_doubt.h"
-#include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -81,14 +80,15 @@ BrokerState NextState(const BrokerInfo& broker, const BrokerHeartbeatRequest& re
 }
 
 // Whether a new incarnation has everything that the former one acknowledged, or will report the logs that don't.
-bool KeepsItsData(const BrokerRegistrationRequest& request, const BrokerInfo& former, int16_t level) {
+bool KeepsItsData(const BrokerRegistrationRequest& request, const BrokerInfo& former) {
+  // A broker of release 0.1, which lacks the feature, has stored no records.
+  if (!metadata::HasFeature(former.features, kQuorateVersionFeature)) return true;
   if (request.previous_epoch < former.epoch || former.log_dirs.empty()) return false;
   const auto remains = [&](const DirectoryId& directory) {
     return std::find(request.log_dirs.begin(), request.log_dirs.end(), directory) != request.log_dirs.end();
   };
-  const metadata::LogDoubt doubt = metadata::DoubtIn(request.features);
-  if (doubt > metadata::LogDoubt::kCrashed && level < metadata::kQuorateVersionDoubts) return false;
-  if (doubt == metadata::LogDoubt::kLost) return std::any_of(former.log_dirs.begin(), former.log_dirs.end(), remains);
+  if (metadata::DoubtIn(request.features) == metadata::LogDoubt::kLost)
+    return std::any_of(former.log_dirs.begin(), former.log_dirs.end(), remains);
   return std::all_of(former.log_dirs.begin(), former.log_dirs.end(), remains);
 }
 
@@ -191,9 +191,12 @@ absl::Status CheckFeatures(const BrokerRegistrationRequest& request, const Metad
     const int16_t min = range == ranges.end() ? int16_t{0} : range->second.min;
     const int16_t max = range == ranges.end() ? int16_t{0} : range->second.max;
     if (level < min || level > max) {
+      const bool is_too_old = name == kQuorateVersionFeature && max < kQuorateVersionMin;
+      const char* step =
+          is_too_old ? " Stop all processes and start them with this release, or upgrade to 1.1 first." : "";
       status = MakeKafkaError(kUnsupportedVersion,
                               absl::StrCat("Broker ", request.broker.value(), " supports levels ", min, " to ", max,
-                                           " of ", name, ", and this cluster is at level ", level, "."));
+                                           " of ", name, ", and this cluster is at level ", level, ".", step));
     }
     return status.ok();
   });
@@ -304,7 +307,7 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
   }
   // Whoever has the former process's directory has its lock, so that process has ended, whatever its session says. That
   // it knows the last registration tells it from a copy of the directory.
-  const bool keeps_its_data = existing != nullptr && KeepsItsData(request, *existing, image.quorate_version());
+  const bool keeps_its_data = existing != nullptr && KeepsItsData(request, *existing);
   const bool succeeds = (keeps_its_data && request.previous_epoch == existing->epoch) ||
                         (existing != nullptr && NamesFormerEpoch(request, *existing));
   const bool in_session = existing != nullptr && !same_process && sessions.Valid(request.broker, now);
@@ -447,7 +450,6 @@ absl::StatusOr<AllocateProducerIdsResponse> AllocateProducerIds(const AllocatePr
                                                                 Draft& draft) {
   const MetadataImage& image = draft.image();
   if (absl::Status stale = RequireBrokerEpoch(image, request.broker, request.epoch); !stale.ok()) return stale;
-  if (absl::Status old = metadata::RequireQuorateVersion(image, 1, "Giving ids to producers"); !old.ok()) return old;
   const int64_t first = image.NextProducerId();
   if (first > INT64_MAX - kProducerIdBlockSize) {
     return MakeKafkaError(wire::kUnknownServerError, "The cluster has used up all producer ids.");

@@ -72,7 +72,7 @@ struct BrokerGoneRequest {
   NodeId broker = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;         // that it was registered in when it went
   absl::Duration ago = absl::ZeroDuration();  // since its port refused
-  bool silent = false;  // it doesn't respond to probes, but may be alive; from quorate.version 3 on
+  bool silent = false;                        // it doesn't respond to probes, but may be alive
 };
 struct BrokerGoneResponse {
   // Out of service, now or before. False: it was heard since, or registered anew; who still can't reach it looks again.
@@ -104,7 +104,6 @@ struct ReportLogsRequest {
   NodeId broker = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;
   std::vector<Partition> partitions = {};  // at most kReportedLogsMax
-  bool may_pack = false;                   // quorate.version lets neighbours with equal logs travel as one entry
 };
 inline constexpr size_t kReportedLogsMax = 500;
 struct ReportLogsResponse {

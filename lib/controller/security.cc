@@ -18,7 +18,6 @@
 #include "controller/bounds.h"
 #include "controller/errors.h"
 #include "metadata/image_state.h"
-#include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/migration.h"
 #include "quorate/status.h"
@@ -31,11 +30,6 @@ namespace {
 constexpr size_t kAclsScannedMax = 2'000'000;
 
 absl::Status BadRequest(absl::string_view message) { return MakeKafkaError(kInvalidRequest, message); }
-
-absl::Status CheckSecurityRequest(const Draft& draft, absl::string_view what, size_t elements) {
-  if (elements > limits::kRecordsPerOperationMax) return TooManyRecords();
-  return metadata::RequireQuorateVersion(draft.image(), kQuorateVersionSecurity, what);
-}
 
 absl::Status TableFull(size_t max, absl::string_view what) {
   return MakeKafkaError(kPolicyViolation, absl::StrCat("A cluster can have at most ", max, " ", what,
@@ -206,7 +200,7 @@ absl::Status CheckScramChange(const metadata::ScramCredentialRecord& change) {
 
 absl::StatusOr<CreateAclsResponse> CreateAcls(const CreateAclsRequest& request, const ControllerConfig& config,
                                               Draft& draft) {
-  if (absl::Status bad = CheckSecurityRequest(draft, "Creating ACLs", request.acls.size()); !bad.ok()) return bad;
+  if (request.acls.size() > limits::kRecordsPerOperationMax) return TooManyRecords();
   const metadata::AclTable& table = *draft.image().state().acls().table();
   CreateAclsResponse response;
   std::set<AclBinding> created;
@@ -224,7 +218,7 @@ absl::StatusOr<CreateAclsResponse> CreateAcls(const CreateAclsRequest& request, 
 }
 
 absl::StatusOr<DeleteAclsResponse> DeleteAcls(const DeleteAclsRequest& request, Draft& draft) {
-  if (absl::Status bad = CheckSecurityRequest(draft, "Deleting ACLs", request.filters.size()); !bad.ok()) return bad;
+  if (request.filters.size() > limits::kRecordsPerOperationMax) return TooManyRecords();
   const metadata::AclTable& table = *draft.image().state().acls().table();
   const auto scans = static_cast<size_t>(std::ranges::count_if(
       request.filters, [](const AclFilter& filter) { return !filter.resource_name.has_value(); }));
@@ -255,9 +249,7 @@ absl::StatusOr<DeleteAclsResponse> DeleteAcls(const DeleteAclsRequest& request, 
 
 absl::StatusOr<AlterScramUsersResponse> AlterScramUsers(const AlterScramUsersRequest& request,
                                                         const ControllerConfig& config, Draft& draft) {
-  if (absl::Status bad = CheckSecurityRequest(draft, "Changing SCRAM users", request.changes.size()); !bad.ok()) {
-    return bad;
-  }
+  if (request.changes.size() > limits::kRecordsPerOperationMax) return TooManyRecords();
   const metadata::ScramTable& table = *draft.image().state().scram().table();
   size_t credentials = table.size();
   const auto decide = [&](const metadata::ScramCredentialRecord& change) {
@@ -289,7 +281,7 @@ absl::StatusOr<AlterScramUsersResponse> AlterScramUsers(const AlterScramUsersReq
 
 absl::StatusOr<AlterClientQuotasResponse> AlterClientQuotas(const AlterClientQuotasRequest& request,
                                                             const ControllerConfig& config, Draft& draft) {
-  if (absl::Status bad = CheckSecurityRequest(draft, "Changing quotas", request.changes.size()); !bad.ok()) return bad;
+  if (request.changes.size() > limits::kRecordsPerOperationMax) return TooManyRecords();
   std::map<ClientQuotaEntity, size_t> mentions;
   for (const ClientQuotaChange& change : request.changes) ++mentions[change.entity];
   size_t entities = draft.image().state().quotas().table()->size();

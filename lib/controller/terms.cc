@@ -7,7 +7,6 @@
 #include "controller/bounds.h"
 #include "controller/registry.h"
 #include "metadata/image_state.h"
-#include "metadata/version_gate.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -21,24 +20,6 @@ constexpr size_t kEndingTermsBeforeGrowthMax = 10'000;
 int32_t EpochAboveLostHistory(const MetadataImage& image) {
   const int32_t recovery_epoch = metadata::LastRecovery(image).leader_epoch;
   return recovery_epoch > 0 ? recovery_epoch + 1 : 0;
-}
-
-// Release 0.4 knows only records that raise an epoch by one.
-absl::Status RaiseEpochsStepwise(const TopicId& topic, int32_t epoch, size_t other_records, Draft& draft) {
-  const MetadataImage& image = draft.image();
-  size_t records = other_records;
-  image.ForEachPartition(topic, [&](const PartitionId& /*id*/, const PartitionInfo& partition) {
-    records += static_cast<size_t>(epoch - partition.leader_epoch);
-    return true;
-  });
-  if (records > limits::kRecordsPerOperationMax)
-    return metadata::RequireQuorateVersion(image, kQuorateVersionClusterMembers, "Adding partitions to this topic");
-  image.ForEachPartition(topic, [&](const PartitionId& id, const PartitionInfo& partition) {
-    for (int32_t reached = partition.leader_epoch; reached < epoch; ++reached)
-      draft.Add(metadata::PartitionChangeRecord{id, {}, partition.leader, {}, {}});
-    return true;
-  });
-  return absl::OkStatus();
 }
 
 }  // namespace
@@ -82,17 +63,10 @@ absl::Status CheckTermsAllowGrowth(const MetadataImage& image, const std::string
                                 " can't grow until its former owners have released their partitions: try again"));
 }
 
-absl::StatusOr<int32_t> EndTermsForGrowth(const TopicInfo& topic, int32_t more, Draft& draft) {
-  const metadata::ImageState& state = draft.image().state();
-  // Every partition skips an epoch. Where terms aren't listed yet, nobody can release that one, so all owners wait.
-  const int32_t epoch =
-      std::max(metadata::HighestLeaderEpoch(state.topics(), topic.id) + 2, EpochAboveLostHistory(draft.image()));
-  if (state.terms().is_in_use()) {
-    draft.Add(metadata::NewTermsRecord{topic.id, epoch});
-    return epoch;
-  }
-  const absl::Status raised = RaiseEpochsStepwise(topic.id, epoch, draft.size() + static_cast<size_t>(more), draft);
-  if (!raised.ok()) return raised;
+int32_t EndTermsForGrowth(const TopicInfo& topic, Draft& draft) {
+  const int32_t highest = metadata::HighestLeaderEpoch(draft.image().state().topics(), topic.id);
+  const int32_t epoch = std::max(highest + 2, EpochAboveLostHistory(draft.image()));  // every partition skips an epoch
+  draft.Add(metadata::NewTermsRecord{topic.id, epoch});
   return epoch;
 }
 
@@ -101,8 +75,7 @@ int32_t BeginTermsOfTopic(const TopicId& id, const std::string& name, Draft& dra
   const int32_t epoch = std::max(terms.token_floor(), EpochAboveLostHistory(draft.image()));
   const metadata::TermsSection::EarlyDeletion* const deleted = terms.FindEarlyDeletion(name);
   if (deleted == nullptr) return epoch;
-  // Where terms aren't listed yet, an epoch above 0 makes the owners wait.
-  if (terms.is_in_use() && deleted->lease_ms > 0)
+  if (deleted->lease_ms > 0)
     draft.Add(metadata::TermRecord{.id = {{id, -1}, 0}, .lease_ms = deleted->lease_ms, .covered_name = name});
   return std::max(epoch, deleted->token_floor);
 }

@@ -24,9 +24,9 @@ absl::StatusOr<wire::SettleTermsResponse> SettleTerms(const wire::SettleTermsReq
 // every partition, so a series of them would list terms faster than the nodes settle them.
 absl::Status CheckTermsAllowGrowth(const MetadataImage& image, const std::string& name);
 
-// Ends the terms of an application's topic that is about to get `more` partitions, because keys move between the old
-// partitions too. Returns the leader epoch of all its partitions from now on. An error adds no record.
-absl::StatusOr<int32_t> EndTermsForGrowth(const TopicInfo& topic, int32_t more, Draft& draft);
+// Ends the terms of an application's topic that is about to get more partitions, because keys move between the old
+// partitions too. Returns the leader epoch of all its partitions from now on.
+int32_t EndTermsForGrowth(const TopicInfo& topic, Draft& draft);
 
 // Returns the first leader epoch of an application's new topic. It is above those of earlier topics with that name.
 int32_t BeginTermsOfTopic(const TopicId& id, const std::string& name, Draft& draft);

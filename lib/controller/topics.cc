@@ -161,9 +161,9 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
   const MetadataImage& image = draft.image();
   if (absl::Status status = CheckName(asked.name, image, taken); !status.ok()) return status;
   if (absl::Status status = CheckMayRevive(asked, image); !status.ok()) return status;
-  const absl::StatusOr<ConfigMap> configs = ConfigsOfNewTopic(asked, image);
+  const absl::StatusOr<ConfigMap> configs = ConfigsOfNewTopic(asked);
   if (!configs.ok()) return configs.status();
-  const absl::StatusOr<std::optional<int32_t>> import_epoch = ImportEpochOf(asked, image);
+  const absl::StatusOr<std::optional<int32_t>> import_epoch = ImportEpochOf(asked);
   if (!import_epoch.ok()) return import_epoch.status();
   const TopicKind kind = KindIn(*configs);
   if (kind != TopicKind::kRecords && (import_epoch->has_value() || absl::StartsWith(asked.name, "__"))) {

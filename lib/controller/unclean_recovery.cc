@@ -13,7 +13,6 @@
 #include "controller/refusals.h"
 #include "controller/registry.h"
 #include "metadata/partition_set.h"
-#include "metadata/version_gate.h"
 #include "quorate/migration.h"
 
 namespace quorate::controller {
@@ -394,8 +393,6 @@ NodeId LogReports::BestActive(const MetadataImage& image, const PartitionId& id,
 absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, const ControllerConfig& config,
                                               Instant now, LogReports& reports, Draft& draft) {
   const MetadataImage& image = draft.image();
-  if (absl::Status old = metadata::RequireQuorateVersion(image, kQuorateVersionElr, "Reporting logs"); !old.ok())
-    return old;
   if (absl::Status stale = RequireBrokerEpoch(image, request.broker, request.epoch); !stale.ok()) return stale;
   UncleanElections unclean(config, image);
   PartitionTally failed;

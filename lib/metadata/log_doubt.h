@@ -18,9 +18,6 @@
 
 namespace quorate::metadata {
 
-// The lowest quorate.version at which the controller heeds doubts.
-inline constexpr int16_t kQuorateVersionDoubts = 7;
-
 // A greater value is a worse doubt. Requests and records carry the numbers.
 enum class LogDoubt : uint8_t {
   kNone = 0,
@@ -73,7 +70,7 @@ inline bool SuspendsClaim(LogDoubt doubt, const PartitionInfo& partition, NodeId
 inline bool MustReportLog(const MetadataImage& image, TopicKind kind, const PartitionInfo& partition, NodeId replica) {
   if (!SuspendsClaim(LogDoubt::kLost, partition, replica) || !HasClaim(partition, replica)) return false;
   const BrokerInfo* broker = image.FindBroker(replica);
-  if (broker == nullptr || image.quorate_version() < kQuorateVersionDoubts) return false;
+  if (broker == nullptr) return false;
   return SuspendsClaim(kind == TopicKind::kRecords ? DoubtOf(*broker) : kDoubtOfApplications, partition, replica);
 }
 

@@ -17,9 +17,6 @@
 
 namespace quorate::metadata {
 
-// A founder of an earlier release begins without saying so.
-inline constexpr int16_t kQuorateVersionLateFounders = 12;
-
 inline Founder YetToBegin(NodeId node) { return {node, DirectoryId(Uuid(0, 1))}; }
 
 inline bool HasYetToBegin(const RaftGroupRecord& group, NodeId node) {

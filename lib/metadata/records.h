@@ -84,13 +84,13 @@ struct PartitionChangeRecord {
   std::optional<ReplicaList> removing_replicas = {};
   std::optional<int32_t> lossy_leader_epoch = {};
 
-  // Whether it has a field that needs kQuorateVersionElr.
+  // Whether it has a field that release 0.2 lacks.
   [[nodiscard]] bool is_extended() const { return elr || adding_replicas || removing_replicas || lossy_leader_epoch; }
   [[nodiscard]] bool changes_nothing() const { return !isr && !leader && !replicas && !recovery && !is_extended(); }
   friend bool operator==(const PartitionChangeRecord&, const PartitionChangeRecord&) = default;
 };
 
-// Whether the partition uses a field that needs kQuorateVersionElr.
+// Whether the partition uses a field that release 0.2 lacks.
 inline bool IsExtended(const PartitionInfo& info) {
   return !info.elr.empty() || !info.adding_replicas.empty() || !info.removing_replicas.empty() ||
          info.lossy_leader_epoch != -1;

@@ -1,9 +1,8 @@
 // File: metadata/security_sections.h
 //
 // The metadata image is an immutable view of the metadata at one offset, and consists of sections (section.h). This
-// file has the sections for ACLs, client quotas and SCRAM credentials. They are used once the feature quorate.version
-// reaches the level kQuorateVersionSecurity. Each section holds one reference-counted table, which a reader may keep
-// after it releases the image:
+// file has the sections for ACLs, client quotas and SCRAM credentials. Each section holds one reference-counted table,
+// which a reader may keep after it releases the image:
 //
 //   Ref<AclTable> acls = image.state().acls().table();  // never null
 //   if (acls.get() != cached.get()) cached = acls;      // a new address means that the table has changed

@@ -15,6 +15,8 @@ namespace {
 // The default of kLeaseKey. All nodes must derive the same terms, so it can't change without a new level.
 constexpr int32_t kUnsetLeaseMs = 5000;
 constexpr size_t kEarlyDeletionsMax = 10'000;
+// A log has no TermRecord for the terms that ended below this quorate.version, so its replay must not list them.
+constexpr int16_t kFirstLevelWithTerms = 10;
 
 MetadataDigest HashTerm(const TermRecord& term) {
   EntryHash hash(EntryKind::kTerm);
@@ -135,7 +137,7 @@ absl::Status TermsSection::Apply(const RecoveryRecord& record, const ImageState&
 // before its topics, so loading one adds nothing.
 absl::Status TermsSection::Apply(const FeatureLevelRecord& record, const ImageState& image, Changes* /*changes*/) {
   if (record.name != kQuorateVersionFeature) return absl::OkStatus();
-  const bool was_in_use = std::exchange(is_in_use_, record.level >= kQuorateVersionClusterMembers);
+  const bool was_in_use = std::exchange(is_in_use_, record.level >= kFirstLevelWithTerms);
   if (was_in_use || !is_in_use_) return absl::OkStatus();
   ForEachLeasedTopic(image, [&](const TopicState& topic, int32_t lease_ms) {
     for (int32_t p = 0; p < topic.partition_count; ++p) {

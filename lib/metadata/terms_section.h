@@ -4,7 +4,7 @@
 // node begins a term while an ending one may have the same keys (docs/internals/shards.md). At rest there are none.
 //
 // The section derives them from the records that end a leader epoch, so no kind of election can forget one. Only a
-// TermRecord removes one. The section begins with kQuorateVersionClusterMembers, because older nodes compare digests.
+// TermRecord removes one. In an old log, the section begins with level 10 of quorate.version.
 //
 // Thread contract: any thread may call the const methods.
 #ifndef QUORATE_METADATA_TERMS_SECTION_H_
@@ -62,7 +62,6 @@ class TermsSection {
   absl::Status Apply(const RecoveryRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const FeatureLevelRecord& record, const ImageState& image, Changes* changes);
 
-  [[nodiscard]] bool is_in_use() const { return is_in_use_; }
   [[nodiscard]] const PersistentMap<TermId, TermRecord>& ending() const { return ending_; }
   // Whether an ending term may have keys of any partition of the topic with this name.
   [[nodiscard]] bool Covers(const std::string& name) const { return covered_.Contains(name); }

@@ -4,10 +4,10 @@
 // is a cluster-wide feature level, like Kafka's metadata.version. It rises only when all nodes support the new level.
 // Before code uses a record, message or request that the previous release doesn't know, it must check that level:
 //
-//   absl::Status status = metadata::RequireQuorateVersion(image, 1, "changing configs");
+//   absl::Status status = metadata::RequireQuorateVersion(image, 13, "Confirming elections");
 //   if (!status.ok()) return status;
 //
-// The function keeps no state, so any thread may call it.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_METADATA_VERSION_GATE_H_
 #define QUORATE_METADATA_VERSION_GATE_H_
 
@@ -22,17 +22,14 @@
 
 namespace quorate::metadata {
 
-// The lowest quorate.version that supports manual reassignments, replication throttles and cordoned brokers.
-inline constexpr int16_t kQuorateVersionReassignments = 4;
-// The lowest quorate.version at which a broker may report to the controller that a replica's directory has failed.
-inline constexpr int16_t kQuorateVersionOfflineReplicas = 5;
-// The lowest quorate.version at which connection limits, and the keys of absent features, may be set at run time.
-inline constexpr int16_t kQuorateVersionConnectionLimits = 9;
-// The lowest quorate.version with moves between a broker's directories, their throttle, and cordoned directories.
-inline constexpr int16_t kQuorateVersionDirectoryMoves = 9;
+// Whether the image is of an existing cluster that no controller has raised to kQuorateVersionMin yet. A node replays
+// such metadata, but doesn't act on them.
+inline bool IsBelowMinVersion(const MetadataImage& image) {
+  return image.quorate_version() < kQuorateVersionMin && image.FeatureLevel(kMetadataVersionFeature) > 0;
+}
 
 // Returns OK if the cluster's quorate.version is at least `level`. Otherwise returns UNSUPPORTED_VERSION, with a
-// message that says what to do. The message begins with `what`, for example "changing configs".
+// message that says what to do. The message begins with `what`, for example "Confirming elections".
 inline absl::Status RequireQuorateVersion(const MetadataImage& image, int16_t level, absl::string_view what) {
   const int16_t present = image.quorate_version();
   if (present >= level) return absl::OkStatus();

@@ -46,8 +46,8 @@ class RecordPlane {
   virtual void AwaitRegistration() = 0;
   virtual void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) = 0;
   virtual void OnRegistered(BrokerEpoch epoch) = 0;
-  // `image` has this broker's registration. Returns false if the plane has failed, and the port must stay closed.
-  virtual bool OnCaughtUp(const MetadataImage& image) = 0;
+  // The metadata have this broker's registration. Returns false if the plane has failed, and the port must stay closed.
+  virtual bool OnCaughtUp() = 0;
   // Sets the broker epoch under which this broker may lead partitions and propose ISR changes. Passing kNoBrokerEpoch
   // forbids both.
   virtual void SetLeadingEpoch(BrokerEpoch epoch) = 0;

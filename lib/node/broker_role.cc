@@ -19,6 +19,7 @@
 #include "metadata/min_isr.h"
 #include "metadata/records.h"
 #include "metadata/shard_feature.h"
+#include "metadata/version_gate.h"
 #include "node/broker_settings.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
@@ -98,8 +99,6 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   broker::LifecycleListener listener;
   listener.on_change = [this](const broker::LifecycleStatus& now) { OnBrokerStatus(now); };
   listener.on_failed = [this](absl::Status why) { parts_.halt(std::move(why)); };
-  isr_keeper_ = broker::IsrKeeper::Make(options_.id, dependencies_.clock, parts_.executor, parts_.controller,
-                                        options_.broker_heartbeat_interval, dependencies_.log_sink);
   lifecycle_ = broker::Lifecycle::Make(std::move(broker), dependencies_.clock, dependencies_.random, parts_.executor,
                                        parts_.controller, dependencies_.log_sink, std::move(listener));
   probes_ = std::make_shared<BrokerProbes>(
@@ -128,7 +127,6 @@ void BrokerRole::Start() {
 
 void BrokerRole::Stop() {
   lifecycle_->Stop();
-  isr_keeper_->Stop();
   for (const auto& reporter : log_reporters_) reporter->Stop();
   room_reporter_.Stop();
   probes_->Stop();
@@ -172,8 +170,19 @@ void BrokerRole::HandOverPartitions(absl::Duration timeout, absl::AnyInvocable<v
   });
 }
 
+// The first image at kQuorateVersionMin arrives like a snapshot. It names the earlier deletions, so that those topics'
+// logs are removed instead of becoming strays.
 void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
-  isr_keeper_->OnMetadata(image, delta);
+  const bool is_withheld = metadata::IsBelowMinVersion(*image);
+  if (!is_withheld && !withheld_.has_value()) return Show(image, delta);
+  if (!withheld_.has_value()) withheld_.emplace().base = delta.base;
+  withheld_->everything = true;
+  std::ranges::copy(delta.topics_transient, std::back_inserter(withheld_->topics_transient));
+  for (const MetadataDelta::Topic& topic : delta.topics_deleted) withheld_->topics_transient.push_back(topic.id);
+  if (!is_withheld) Show(image, *std::exchange(withheld_, std::nullopt));
+}
+
+void BrokerRole::Show(const MetadataImagePtr& image, const MetadataDelta& delta) {
   if (records_ != nullptr) records_->OnMetadata(image, delta);
   parts_.data->OnMetadata(image, delta);
   if (parts_.shards != nullptr) parts_.shards->OnMetadata(image, delta);
@@ -181,9 +190,6 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   for (const auto& reporter : log_reporters_) reporter->OnMetadata(image, delta);
   room_reporter_.OnMetadata(image, delta);
   lifecycle_->OnMetadata(image->provenance().end, metadata::LastRecovery(*image).broker_epoch_base);
-  if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
-    parts_.executor->Post([this] { ChooseIsrOwner(); });
-  }
   // When another broker begins a controlled shutdown, the controller writes a metadata record. The departing broker may
   // stop only after all remaining brokers have seen that record (KIP-500). The controller learns from heartbeats how
   // much metadata each broker has seen. So send a heartbeat as soon as the record arrives. Kafka waits for the next
@@ -206,7 +212,6 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
 void BrokerRole::OnControllerChanged(NodeId leader) {
   if (leader == kNoNode) return lifecycle_->OnControllerLost();
   lifecycle_->OnControllerChanged();
-  isr_keeper_->OnControllerChanged();
   if (records_ != nullptr) records_->OnControllerChanged();
   if (parts_.shards != nullptr) parts_.shards->OnControllerChanged();
 }
@@ -217,14 +222,14 @@ void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
   StoreBrokerEpoch(now.epoch);
   if (KafkaErrorOf(now.problem) == wire::kDuplicateBrokerRegistration) parts_.data->OnDuplicateRegistration();
   if (now.state == BrokerState::kRunning) parts_.data->OnInService();
-  leading_epoch_ = leads ? now.epoch : kNoBrokerEpoch;
-  if (parts_.shards != nullptr) parts_.shards->SetBrokerEpoch(now.epoch, leading_epoch_);
+  const BrokerEpoch leading_epoch = leads ? now.epoch : kNoBrokerEpoch;
+  if (parts_.shards != nullptr) parts_.shards->SetBrokerEpoch(now.epoch, leading_epoch);
   if (raft_ != nullptr) raft_->SetBrokerEpoch(now.epoch);
   for (const auto& reporter : log_reporters_) reporter->SetBrokerEpoch(now.epoch);
   // A worker stores nothing.
   if (dependencies_.member == nullptr || !dependencies_.member->is_worker) room_reporter_.SetBrokerEpoch(now.epoch);
-  probes_->SetBrokerEpoch(leading_epoch_);
-  ChooseIsrOwner();
+  probes_->SetBrokerEpoch(leading_epoch);
+  if (records_ != nullptr) records_->SetLeadingEpoch(leading_epoch);
   parts_.status->Update([&](NodeStatus& status) {
     status.broker = now.state;
     status.broker_epoch = now.epoch;
@@ -259,15 +264,6 @@ void BrokerRole::LeaveBecause(absl::Status cause) {
   // The consumers' commits might wait for the failed disk, and so delay the new leaders.
   HandOver(options_.broker_session_timeout,
            [this, cause = std::move(cause)](const absl::Status& /*result*/) mutable { parts_.halt(std::move(cause)); });
-}
-
-// Chooses whether IsrKeeper or KafkaPlane maintains the ISRs. Below quorate.version 1, some brokers may run a release
-// that stores no records. IsrKeeper is in charge then, and treats every live replica as in sync. From version 1 on,
-// KafkaPlane is in charge, and treats a replica as in sync only if it has the leader's records.
-void BrokerRole::ChooseIsrOwner() {
-  const bool has_records = parts_.image->Load()->quorate_version() >= 1;
-  isr_keeper_->SetBrokerEpoch(has_records ? kNoBrokerEpoch : leading_epoch_);
-  if (records_ != nullptr) records_->SetLeadingEpoch(has_records ? leading_epoch_ : kNoBrokerEpoch);
 }
 
 }  // namespace quorate::node

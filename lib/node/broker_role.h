@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -20,11 +21,9 @@
 #include "absl/time/time.h"
 #include "cluster/data_plane/shard_table.h"
 #include "cluster/registration/lifecycle.h"
-#include "cluster/replication/isr_keeper.h"
 #include "cluster/reports/broker_probes.h"
 #include "cluster/reports/room_reporter.h"
 #include "node/instance_port.h"
-#include "node/metadata_applier.h"
 #include "node/protocol_server.h"
 #include "node/status_board.h"
 #include "quorate/node.h"
@@ -41,7 +40,6 @@ class BrokerRole {
     Executor* executor;
     broker::ControllerChannel* controller;
     ProtocolServer* data;
-    const ImageSlot* image;
     StatusBoard* status;
     absl::AnyInvocable<void(absl::Status)> halt;  // stops the node
     requests::Requests* requests = nullptr;
@@ -52,6 +50,7 @@ class BrokerRole {
   BrokerRole(const NodeOptions& options, const NodeDependencies& dependencies, Parts parts);
 
   void Start();
+  // No part of the broker sees an image below kQuorateVersionMin.
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnControllerChanged(NodeId leader);  // kNoNode if none is known
   // Flushes the in-process producers, and lets the consumers leave their groups. Blocks for a part of `timeout`.
@@ -65,10 +64,10 @@ class BrokerRole {
   void Close() { room_reporter_.Close(); }
 
  private:
+  void Show(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnBrokerStatus(const broker::LifecycleStatus& now);
   void HandOver(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   void HandOverPartitions(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
-  void ChooseIsrOwner();
   [[nodiscard]] RoomReporter::Parts PartsForRoomReporter() const;
   [[nodiscard]] bool HasDisk() const;
   void StoreBrokerEpoch(BrokerEpoch epoch);
@@ -81,12 +80,10 @@ class BrokerRole {
   std::vector<std::shared_ptr<LogReporter>> log_reporters_;
   RoomReporter room_reporter_{PartsForRoomReporter()};
   std::shared_ptr<broker::Lifecycle> lifecycle_;
-  std::shared_ptr<broker::IsrKeeper> isr_keeper_;
   std::shared_ptr<BrokerProbes> probes_;
-  int16_t noted_version_ = 0;  // the last quorate.version that OnMetadata saw; used only by OnMetadata
-  // The next three members are used only on Parts::executor. `leading_epoch_` is the broker epoch in which this broker
-  // may lead partitions. `leaves_because_` is the cause that was passed to LeaveBecause.
-  BrokerEpoch leading_epoch_ = kNoBrokerEpoch;
+  std::optional<MetadataDelta> withheld_;  // of the images that haven't been shown; used only by OnMetadata
+  // The next two members are used only on Parts::executor. `leaves_because_` is the cause that was passed to
+  // LeaveBecause.
   absl::Status leaves_because_;
   BrokerEpoch stored_epoch_ = kNoBrokerEpoch;
 };

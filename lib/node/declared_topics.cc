@@ -20,7 +20,6 @@
 #include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "metadata/raft_groups.h"
-#include "metadata/version_gate.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 
@@ -78,8 +77,7 @@ absl::Status CheckTimeToCreate(const NewTopic& topic, const MetadataImage& image
   // The restored metadata may be older than the topic, and a new one would show its clients an empty state.
   if (image.has_unconfirmed_recovery())
     return absl::FailedPreconditionError("the recovery of the controllers isn't confirmed");
-  // An older controller would only call the topic's kind invalid.
-  return metadata::RequireQuorateVersion(image, kQuorateVersionRaftTopics, "A topic of Raft groups");
+  return absl::OkStatus();
 }
 
 std::vector<std::string> DifferencesFrom(const NewTopic& wanted, const TopicInfo& topic, const MetadataImage& image) {

@@ -23,7 +23,6 @@
 #include "controller/election.h"
 #include "controller/recovery.h"
 #include "metadata/log_doubt.h"
-#include "metadata/version_gate.h"
 #include "node/broker_settings.h"
 #include "node/log_dirs.h"
 #include "node/record_settings.h"
@@ -60,16 +59,10 @@ void ReadControllerClock(requests::Requests* service, Clock* clock, absl::Durati
 
 }  // namespace
 
-// While quorate.version is below kQuorateVersionOfflineReplicas, one failed directory fails the whole broker. At those
-// versions, a broker can't report a failed directory to the controller. If the broker kept running, a lost replica
-// would leave the ISR only by falling behind, which never happens on an idle partition. A reassignment could then count
-// the lost replica as a good copy.
 void KafkaPlane::OnDirectoryFailed(absl::Status why) {
   // A journal can fail while Open is still running, so `directories_` may not be read here.
   if (++failed_directories_ >= given_.options->log_dirs.size()) return Fail(std::move(why));
-  if (!caught_up_) return;  // the cluster's version is still unknown, so OnCaughtUp decides
-  if (quorate_version_ < metadata::kQuorateVersionOfflineReplicas) return Fail(std::move(why));
-  ReportFailedDirectories();
+  if (caught_up_) ReportFailedDirectories();  // otherwise OnCaughtUp does
 }
 
 void KafkaPlane::ReportFailedDirectories() {
@@ -84,7 +77,7 @@ absl::Status KafkaPlane::Open() {
       OpenRecords(*given_.options, given_.cluster_id, given_.metadata_directory,
                   {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage,
                    &metrics_->journal_flush, /*allows_offline=*/true, /*guards_former_directories=*/true,
-                   std::bind_front(&broker::ExpiryClock::Stamp, expiry_clock_)});
+                   std::bind_front(&broker::ExpiryClock::Stamp, expiry_clock_), /*writes_directly=*/true});
   if (!records.ok()) return records.status();
   directories_ = std::move(records->directories);
   const size_t failed = failed_directories_ += records->offline;
@@ -223,8 +216,6 @@ void KafkaPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
     return Fail(std::move(status));
   }
   if (server_->is_listening()) unlisted_.clear();
-  quorate_version_ = image->quorate_version();
-  journal_->SetQuorateVersion(image->quorate_version());
   if (!caught_up_ || delta.everything || !delta.broker_configs.empty())
     journal_->SetDirectoryPolicy(DirectoryPolicyOf(*image, given_.options->id, properties_));
   doubts_->OnMetadata(image, delta);
@@ -244,20 +235,12 @@ void KafkaPlane::CheckStoredLogs() {
   lost_metadata_->Judge(*given_.requests->Image(), stored);
 }
 
-bool KafkaPlane::OnCaughtUp(const MetadataImage& image) {
+bool KafkaPlane::OnCaughtUp() {
   if (is_ahead_of_metadata_ || refuses_directories_) return false;
   // A concurrent caller waits for the result, because it would open the port next.
   std::call_once(stored_logs_checked_, [this] { CheckStoredLogs(); });
   if (is_ahead_of_metadata_) return false;
   const bool was_caught_up = caught_up_.exchange(true);
-  // Running with an offline directory needs a minimum quorate.version. The cluster's version is unknown at startup, so
-  // check it here.
-  if (failed_directories_ > 0 && image.quorate_version() < metadata::kQuorateVersionOfflineReplicas) {
-    Fail(MakeError(Reason::kStorage, Outcome::kNotApplied,
-                   absl::StrCat("a directory in log.dirs is offline, and running without that directory needs level ",
-                                metadata::kQuorateVersionOfflineReplicas, " of quorate.version")));
-    return false;
-  }
   if (!was_caught_up && failed_directories_ > 0) ReportFailedDirectories();
   return true;
 }

@@ -49,7 +49,7 @@ class KafkaPlane final : public RecordPlane {
     partial_->OnRegistered(epoch);
     clients_->OnRegistered(epoch);
   }
-  bool OnCaughtUp(const MetadataImage& image) override;
+  bool OnCaughtUp() override;
   void SetLeadingEpoch(BrokerEpoch epoch) override { replicas_->SetBrokerEpoch(epoch); }
   void OnControllerChanged() override { replicas_->OnControllerChanged(); }
 
@@ -92,8 +92,7 @@ class KafkaPlane final : public RecordPlane {
   const std::shared_ptr<broker::ExpiryClock> expiry_clock_ = std::make_shared<broker::ExpiryClock>();
   const std::shared_ptr<broker::BrokerMetrics> metrics_;
   std::weak_ptr<LogReporter> log_reporter_;  // set before the first call to OnMetadata
-  std::atomic<int16_t> quorate_version_{0};
-  std::atomic<bool> caught_up_{false};  // whether this broker has replayed its own registration
+  std::atomic<bool> caught_up_{false};       // whether this broker has replayed its own registration
   std::once_flag stored_logs_checked_;
   std::atomic<bool> is_ahead_of_metadata_{false};
   std::atomic<size_t> failed_directories_{0};

@@ -311,14 +311,15 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   const size_t count = records.directories.size();  // The directories share the memory and descriptor budgets.
 
   journal::JournalOptions journal;
-  journal.quorate_version = 0;
   const bool durable = options.broker.flush == DataFlush::kJournal;
   journal.flush = durable ? journal::FlushMode::kJournal : journal::FlushMode::kNone;
   journal.journal_bytes = options.broker.journal_bytes;
   journal.journal_retention =
       absl::Milliseconds(config::BrokerNumber(config::FileValues(options), "quorate.data.journal.retention.ms"));
-  journal.direct_bytes =
-      static_cast<uint64_t>(config::BrokerNumber(config::FileValues(options), "quorate.data.direct.bytes"));
+  if (environment.writes_directly) {
+    journal.direct_bytes =
+        static_cast<uint64_t>(config::BrokerNumber(config::FileValues(options), "quorate.data.direct.bytes"));
+  }
   journal.direct_io = config::BrokerNumber(config::FileValues(options), "quorate.data.direct.io") != 0;
   journal.shrink_after = absl::Minutes(1);
   journal.waits_for_segment_limits = true;

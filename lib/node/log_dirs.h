@@ -83,6 +83,7 @@ struct RecordsEnvironment {
   // Set for a broker's start. An offline command may name only some directories, and gives none up by that.
   bool guards_former_directories = false;
   decltype(journal::JournalOptions::stamp) stamp = journal::JournalOptions().stamp;
+  bool writes_directly = false;  // whether quorate.data.direct.bytes applies
 };
 
 // `metadata_directory` is the directory id of options.metadata_dir().

@@ -157,7 +157,6 @@ bool LostReplicas::BeganEmpty(const PartitionId& id) const {
 }
 
 bool LostReplicas::IsEmptied(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const {
-  if (image.quorate_version() < metadata::kQuorateVersionDoubts) return false;
   const MutexLock lock(mutex_);
   const auto emptied = emptied_.find(id);
   if (emptied != emptied_.end() && !HasHadLossyElection(image, partition, emptied->second)) return true;
@@ -165,7 +164,7 @@ bool LostReplicas::IsEmptied(const MetadataImage& image, const PartitionId& id, 
 }
 
 bool LostReplicas::Holds(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) const {
-  if (!holds_any_ || image.quorate_version() < metadata::kQuorateVersionDoubts) return false;
+  if (!holds_any_) return false;
   const MutexLock lock(mutex_);
   const auto held = held_.find(id);
   if (held != held_.end() && held->second != kUnjudged && !HasHadLossyElection(image, partition, held->second))
@@ -177,9 +176,10 @@ bool LostReplicas::Holds(const MetadataImage& image, const PartitionId& id, cons
 void LostReplicas::Judge(NodeId self, const MetadataImage& image, const std::vector<journal::KnownPartition>& stored) {
   if (listed_.empty() && !is_blank_) return;
   std::set<std::string> lines = absl::StrSplit(listed_, '\n', absl::SkipEmpty());
-  // The first releases' directories look blank too.
-  const bool suspects_all = (is_blank_ || lines.contains(std::string(kAllSuspectLine))) &&
-                            image.quorate_version() >= metadata::kQuorateVersionDoubts;
+  const bool suspects_all = is_blank_ || lines.contains(std::string(kAllSuspectLine));
+  // A directory of release 0.1 looks blank too. Only then does the broker keep its places without admitting a loss.
+  const BrokerInfo* const broker = image.FindBroker(self);
+  const bool admits_loss = broker == nullptr || metadata::DoubtOf(*broker) == metadata::LogDoubt::kLost;
   std::set<journal::PartitionKey> used;
   for (const journal::KnownPartition& log : stored) {
     if (log.end > Offset(0)) used.insert(log.key);
@@ -201,7 +201,8 @@ void LostReplicas::Judge(NodeId self, const MetadataImage& image, const std::vec
       return true;
     const bool is_held = Holds(image, id, partition);
     if (is_held) held[id] = partition.leader_epoch;
-    const bool is_suspect = suspects_all || lines.contains(SuspectLine(key));
+    const bool is_suspect =
+        (suspects_all && (admits_loss || !metadata::HasClaim(partition, self))) || lines.contains(SuspectLine(key));
     const auto before = emptied_before.find(id);
     const bool was_emptied = before != emptied_before.end() && !HasHadLossyElection(image, partition, before->second);
     // A running leader has the records, and its own report will stand for them.

@@ -6,7 +6,7 @@
 // * A sole replica whose directory has left log.dirs is also *held*: the broker doesn't report its log, and so keeps
 //   its place.
 //
-// Both states need kQuorateVersionDoubts. They last until a lossy election, or until the directory is back. The broker
+// Both states last until a lossy election, or until the directory is back. The broker
 // lists them in the file `lost-replicas` of its metadata directory, and reports the sole replicas until an operator
 // deletes it.
 //

@@ -212,6 +212,12 @@ absl::StatusOr<std::unique_ptr<Node>> node::OpenNode(NodeOptions options, NodeDe
         LogLevel::kWarning, "node",
         absl::StrCat("event=property_ignored key=", ignored.key, " cause=\"", ignored.message, "\""));
   }
+  if (options.quorate_version_max < kQuorateVersionMin) {
+    dependencies.log_sink->Write(
+        LogLevel::kWarning, "node",
+        absl::StrCat("event=quorate_version_max_raised cause=\"quorate.version.max is ", options.quorate_version_max,
+                     ", which this release doesn't support\" effect=\"it counts as ", kQuorateVersionMin, "\""));
+  }
   const auto find_metadata = [&]() -> absl::StatusOr<std::string> {
     if (layer == nullptr) return options.metadata_dir();
     return layer->FindMetadataDirectory(options, dependencies.files);
@@ -261,12 +267,6 @@ absl::StatusOr<std::unique_ptr<Node>> node::OpenNode(NodeOptions options, NodeDe
   absl::StatusOr<std::shared_ptr<node::ScramUsers>> users =
       node::ScramUsers::Open(dependencies.files, has_files ? options.metadata_dir() : "", dependencies.log_sink);
   if (!users.ok()) return users.status();
-  if (options.is_controller && !(*users)->formatted().empty() &&
-      options.quorate_version_max < kQuorateVersionSecurity) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     absl::StrCat(options.metadata_dir(), " was formatted with SCRAM users, which need level ",
-                                  kQuorateVersionSecurity, " of quorate.version: raise quorate.version.max"));
-  }
   try {
     return std::make_unique<NodeHandle>(std::make_unique<node::NodeImpl>(std::move(options), std::move(dependencies),
                                                                          *std::move(quorum), *std::move(users),

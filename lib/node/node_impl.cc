@@ -24,6 +24,7 @@
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "config/options_check.h"
+#include "metadata/version_gate.h"
 #include "node/advertised_names.h"
 #include "node/broker_settings.h"
 #include "node/expired_certificates.h"
@@ -359,7 +360,6 @@ void NodeImpl::MakeBroker() {
                           .executor = executor_.get(),
                           .controller = channel_.get(),
                           .data = data_.get(),
-                          .image = &slot_,
                           .status = &status_,
                           .halt = [this](absl::Status why) { HaltBecause(std::move(why)); },
                           .requests = requests_.get(),
@@ -406,7 +406,7 @@ void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   }
   if (broker_ != nullptr) broker_->OnMetadata(image, delta);
   tls_.OnImage(*image);
-  hub_.Publish(image, std::move(delta), is_superseded);
+  hub_.Publish(image, std::move(delta), is_superseded || metadata::IsBelowMinVersion(*image));
   if (scram_users_->BeginsPublishing(*image)) hub_.Add(scram_users_);
   if (image->provenance().epoch != noted_epoch_) {
     noted_epoch_ = image->provenance().epoch;

@@ -14,6 +14,7 @@
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "config/security_keys.h"
+#include "metadata/version_gate.h"
 #include "net/descriptor_budget.h"
 #include "node/api_hook.h"
 #include "quorate/cluster_name.h"
@@ -291,10 +292,10 @@ void ProtocolServer::OnRegistered(BrokerEpoch epoch) {
 // afterwards, and the port must be open by then. If an unfenced broker refuses a connection, the other brokers report
 // it as dead.
 void ProtocolServer::ListenIfCaughtUp(const MetadataImage& image) {
-  if (listening_) return;
+  if (listening_ || metadata::IsBelowMinVersion(image)) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);
   if (self == nullptr || self->epoch.value() != epoch_) return;
-  if (records_ == nullptr || records_->OnCaughtUp(image)) Listen();
+  if (records_ == nullptr || records_->OnCaughtUp()) Listen();
 }
 
 void ProtocolServer::Listen() {

@@ -11,7 +11,6 @@
 #include "broker/batches/record_batch.h"
 #include "broker/coordinator/coordinators.h"
 #include "cluster/client/errors.h"
-#include "metadata/version_gate.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -302,10 +301,6 @@ void RecordAccess::RouteToCoordinator(const std::string& key, const Request& req
     }
     const absl::string_view name =
         kIsForTransactionCoordinator<Request> ? broker::kTransactionsTopic : broker::kGroupsTopic;
-    if constexpr (kIsForTransactionCoordinator<Request>) {
-      const absl::Status early = metadata::RequireQuorateVersion(*image, kQuorateVersionTransactions, "A transaction");
-      if (!early.ok()) return std::move(*done)(early);
-    }
     const std::optional<TopicInfo> topic = image->FindTopic(name);
     if (!topic.has_value()) {
       // Create the internal topic, and then respond with a retriable error, even if the creation succeeds. The client's

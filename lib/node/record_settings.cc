@@ -94,13 +94,10 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   const config::TopicSettings now = config::Resolve(
       {&image.TopicConfigs(topic.id), &image.BrokerConfigs(broker), &image.ClusterConfigs(), &file, &peers});
   partition::Settings settings;
-  settings.min_insync_replicas = now.min_insync_replicas;
-  if (image.quorate_version() >= kQuorateVersionElr) {
-    // Use at least the min ISR that the controller uses. With a lower value, the high watermark could advance past the
-    // log end of an eligible leader replica (ELR). Electing that replica would then lose committed records.
-    const int32_t shared = metadata::MinIsrOfLeader(image, topic.id, broker);
-    settings.min_insync_replicas = now.min_insync_replicas > 1 ? std::max(now.min_insync_replicas, shared) : shared;
-  }
+  // Use at least the min ISR that the controller uses. With a lower value, the high watermark could advance past the
+  // log end of an eligible leader replica (ELR). Electing that replica would then lose committed records.
+  const int32_t shared = metadata::MinIsrOfLeader(image, topic.id, broker);
+  settings.min_insync_replicas = now.min_insync_replicas > 1 ? std::max(now.min_insync_replicas, shared) : shared;
   settings.max_message_bytes = now.max_message_bytes;
   settings.max_decompressed_message_bytes = now.max_decompressed_message_bytes;
   if (now.compression != config::CompressionType::kProducer)
@@ -137,8 +134,6 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   settings.follower_throttle =
       ThrottleOf(now.follower_throttled_replicas, broker, broker_number("follower.replication.throttled.rate"));
   settings.producers_max = broker_int("quorate.partition.producers.max");
-  if (image.quorate_version() < broker::kQuorateVersionProducerBudget)
-    settings.producers_max = std::min<int32_t>(settings.producers_max, partition::Producers::kProducersMax);
   settings.decompression_ratio_max = broker_int("quorate.decompression.ratio.max");
   return settings;
 }

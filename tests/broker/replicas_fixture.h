@@ -60,8 +60,7 @@ class OneBroker final : public ProducerIdSource {
 
   using MakeCoordinator = std::function<std::unique_ptr<groups::Coordinator>()>;
 
-  explicit OneBroker(ReplicasOptions options = {}, int16_t quorate_version = kQuorateVersionMax,
-                     MakeCoordinator make_coordinator = nullptr)
+  explicit OneBroker(ReplicasOptions options = {}, MakeCoordinator make_coordinator = nullptr)
       : options_(options), make_coordinator_(std::move(make_coordinator)) {
     options_.self = NodeId(1);
     BrokerInfo broker;
@@ -73,7 +72,7 @@ class OneBroker final : public ProducerIdSource {
     other.id = NodeId(2);
     other.epoch = BrokerEpoch(2);
     other.endpoints.front().address.host = "two.example";
-    image_ = Build({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), quorate_version},
+    image_ = Build({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionMax},
                     metadata::RegisterBrokerRecord{broker}, metadata::RegisterBrokerRecord{other}})
                  .image;
     Start();

@@ -115,9 +115,6 @@ TEST_CASE("Rejoined replicas get the new records, and their old tail can be impo
   write("old", 2);
   for (int id : {2, 3}) cluster.Kill(id);
 
-  const std::string held = cluster.WriteConfig("held", 1, cluster.data(1), "quorate.version.max=6\n");
-  CHECK_THAT(cluster.Run(Program() + " storage recover-quorum --execute -c " + held, 1),
-             Contains("Remove that setting"));
   const std::string formed = cluster.Recover(1, "--execute");
   const size_t flag = formed.find("--rejoin ");
   cluster.Start(1);

@@ -8,6 +8,7 @@
 #include <initializer_list>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/xoshiro.h"
@@ -61,6 +62,19 @@ class Cluster {
     ++end_;
     controller_.Claim(image_, epoch_, now_);
     REQUIRE(Take(controller_.Bootstrap(ctx())).ok());
+  }
+
+  // Makes the log one that an earlier release has written at `level`. No controller is active until the next election.
+  void Backdate(int16_t level) {
+    controller_.Renounce();
+    metadata::ImageBuilder builder(MetadataImage::Empty());
+    for (metadata::Record& record : log_) {
+      auto* const feature = std::get_if<metadata::FeatureLevelRecord>(&record);
+      if (feature != nullptr && feature->name == kQuorateVersionFeature) feature->level = level;
+      REQUIRE(builder.Replay(record).ok());
+    }
+    image_ = std::move(builder).Build(image_->provenance()).image;
+    history_ = {};
   }
 
   // The first leader of a recovered quorum, which has skipped `gap` epochs.

@@ -31,14 +31,12 @@ absl::Status Alter(Cluster& cluster, const ConfigResource& resource, std::vector
   return response->resources[0].status;
 }
 
-TEST_CASE("connection limits and the keys of absent features wait for the level that all nodes know them at") {
-  ControllerConfig config = TestConfig();
-  config.quorate_version_max = GENERATE(int16_t{8}, int16_t{9});
-  Cluster cluster(config);
+TEST_CASE("connection limits and the keys of absent features can be set at run time") {
+  Cluster cluster;
   cluster.Start({1});
   for (const char* const key :
        {"max.connections", "listener.name.plaintext.max.connections", "sasl.kerberos.service.name"}) {
-    CHECK(Alter(cluster, kAllBrokers, {{key, "5"}}).ok() == (config.quorate_version_max == 9));
+    CHECK(Alter(cluster, kAllBrokers, {{key, "5"}}).ok());
   }
 }
 
@@ -182,20 +180,6 @@ TEST_CASE("broker settings are set for one broker or as the cluster default") {
   REQUIRE(Alter(cluster, {ConfigResourceType::kBroker, "1"}, {{"log.retention.ms", "6"}}).ok());
   CHECK(cluster.image()->ClusterConfigs() == ConfigMap{{"log.retention.ms", "5"}});
   CHECK(cluster.image()->BrokerConfigs(NodeId(1)) == ConfigMap{{"log.retention.ms", "6"}});
-}
-
-TEST_CASE("config changes are refused while the cluster is at quorate.version 0") {
-  ControllerConfig config = TestConfig();
-  config.quorate_version_max = 0;
-  Cluster cluster(config);
-  cluster.Start({1});
-  auto refused = cluster.controller().AlterConfigs({{{kAllBrokers, {}}}}, cluster.ctx());
-  CHECK(KafkaErrorOf(refused.status()) == kUnsupportedVersion);
-  CreateTopicsRequest::Topic topic{"t", 1, 1};
-  topic.configs = {{"retention.ms", "1"}};
-  CHECK(KafkaErrorOf(cluster.Create(topic).status) == kUnsupportedVersion);
-  topic.configs.clear();
-  CHECK(cluster.Create(topic).status.ok());
 }
 
 // Creates a topic on brokers 1 and 2, and shrinks its ISR to broker 1. If the test then fences broker 1, no live

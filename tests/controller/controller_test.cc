@@ -19,12 +19,13 @@ TEST_CASE("a new cluster begins with its metadata.version and quorate.version, o
   CHECK(cluster.log().size() == 2);
 }
 
-TEST_CASE("a new cluster whose quorate.version is held back begins there") {
+TEST_CASE("a new cluster whose quorate.version is held back begins there, but not below the lowest level") {
   ControllerConfig config = TestConfig();
-  config.quorate_version_max = 0;
+  config.quorate_version_max = GENERATE(int16_t{0}, int16_t{11}, kQuorateVersionMin);
   Cluster cluster(config);
-  CHECK(cluster.log().size() == 1);
-  CHECK(cluster.image()->quorate_version() == 0);
+  CHECK(cluster.log().size() == 2);
+  CHECK(cluster.image()->quorate_version() == kQuorateVersionMin);
+  CHECK_FALSE(cluster.controller().MayRaiseVersion());
 }
 
 TEST_CASE("an inactive controller says so, certain that nothing happened") {

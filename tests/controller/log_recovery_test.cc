@@ -583,20 +583,6 @@ TEST_CASE("the controller removes a broker that may have lost data from many ELR
   for (int32_t p = 0; p < 20; ++p) CHECK(c.At({c.id.topic, p}).elr.empty());
 }
 
-TEST_CASE("below quorate.version 3, the last ISR member isn't elected if it may have lost data") {
-  ControllerConfig config = TestConfig();
-  config.quorate_version_max = 2;
-  ProofCluster c("2", config);
-  c.Stop({3, 2, 1});
-  c.Restart(1, false);
-  CHECK(c.At(c.id).leader == kNoNode);
-  // No record uses a field that needs quorate.version 3, such as the ELR.
-  for (const metadata::Record& record : c.log()) {
-    const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record);
-    CHECK((change == nullptr || !change->is_extended()));
-  }
-}
-
 TEST_CASE("a replica in a failed directory isn't elected when the last member of the ISR goes") {
   ProofCluster c("2");
   REQUIRE(c.Configure(kProofTopic, "unclean.leader.election.enable", "true").ok());

@@ -55,10 +55,9 @@ TEST_CASE("__transaction_state gets replicas up to its own configured replicatio
   CHECK(c.At(transactions).replicas.size() == 2);
 }
 
-TEST_CASE("the offsets topic gains no replicas") {
+TEST_CASE("the offsets topic gains no replicas if it already has the configured number") {
   ControllerConfig config = TestConfig();
-  SECTION("if it already has the configured number") { config.offsets_replication_factor = 1; }
-  SECTION("if quorate.version is below 3") { config.quorate_version_max = 2; }
+  config.offsets_replication_factor = 1;
   Cluster c(config);
   c.Start({1, 2});
   const PartitionId offsets = c.CreateOn("__consumer_offsets", {1});

@@ -348,11 +348,8 @@ TEST_CASE("By default, replicas wait for their node, and its leaderships spread"
   for (int id = 1; id <= 4; ++id) CHECK(fleet.image()->ReplicaCount(NodeId(id)) == 18);
 }
 
-TEST_CASE("The placer's memory needs its level, is in snapshots, and leaves nothing behind", "[placer]") {
-  const bool remembers = GENERATE(true, false);
-  ControllerConfig config = TestConfig();
-  if (!remembers) config.quorate_version_max = kQuorateVersionClusterMembers - 1;
-  Fleet fleet(4, config);
+TEST_CASE("The placer's memory is in snapshots, and leaves nothing behind", "[placer]") {
+  Fleet fleet(4);
   const TopicId topic = fleet.Topic("jobs", 4);
   for (const int i : {0, 1}) {
     REQUIRE(fleet.Assign("jobs", i, {1}).ok());
@@ -365,7 +362,7 @@ TEST_CASE("The placer's memory needs its level, is in snapshots, and leaves noth
   CHECK(loaded->digest() == fleet.image()->digest());
   const metadata::PlacementSection& memory = metadata::PlacementOf(*loaded);
   CHECK(memory.topics().size() == 1);
-  CHECK(memory.pins().size() + memory.refusals().size() + memory.histories().size() == (remembers ? 6U : 0U));
+  CHECK(memory.pins().size() + memory.refusals().size() + memory.histories().size() == 6U);
   REQUIRE(fleet.Take(fleet.controller().DeleteTopics({{{"jobs"}}}, fleet.ctx())).ok());
   fleet.Run(602);
   CHECK(metadata::PlacementOf(*fleet.image()).digest() == MetadataDigest());

@@ -53,15 +53,6 @@ TEST_CASE("a broker with a stale epoch or an unknown id gets no producer ids") {
   CHECK(cluster.image()->NextProducerId() == 0);
 }
 
-TEST_CASE("no producer id record is written while quorate.version is 0") {
-  ControllerConfig config = TestConfig();
-  config.quorate_version_max = 0;
-  Cluster cluster(config);
-  cluster.Start({1});
-  CHECK(KafkaErrorOf(cluster.controller().AllocateProducerIds(RequestOf(cluster, 1), cluster.ctx()).status()) ==
-        kUnsupportedVersion);
-}
-
 TEST_CASE("producer id allocation fails after the last block, and doesn't wrap around") {
   Cluster cluster;
   cluster.Start({1});

@@ -129,10 +129,6 @@ TEST_CASE("What a Raft topic can't do is refused with the reason", "[raft_topics
   const auto check = [](const absl::Status& status, const char* reason) {
     CHECK_THAT(std::string(status.message()), matchers::Contains(reason));
   };
-  ControllerConfig older = TestConfig();
-  older.quorate_version_max = kQuorateVersionRaftTopics - 1;
-  check(RaftFleet(3, older).TryGroups("t", 1).status, "needs level 11");
-
   RaftFleet fleet(3);
   fleet.Add(4);
   fleet.OneGroup();

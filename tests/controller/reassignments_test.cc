@@ -219,15 +219,6 @@ TEST_CASE("an invalid reassignment is refused") {
   CHECK(c.now_is().partition_epoch == 0);
 }
 
-TEST_CASE("reassignments, throttle rates and cordoning a broker need quorate.version 4") {
-  ControllerConfig config = TestConfig();
-  config.quorate_version_max = 3;
-  Reassigning c({1}, config);
-  CHECK(c.MoveTo({2}) == kUnsupportedVersion);
-  CHECK(c.Set(metadata::ResourceOf(NodeId(1)), "leader.replication.throttled.rate", "1") == kUnsupportedVersion);
-  CHECK(c.Set(metadata::ResourceOf(NodeId(1)), kCordonKey, "*") == kUnsupportedVersion);
-}
-
 TEST_CASE("a cordoned broker gets no new replicas, until its id is unregistered") {
   Reassigning c({1});
   CHECK(c.Set(metadata::ResourceOf(NodeId(4)), kCordonKey, "/data,*") == kInvalidConfig);

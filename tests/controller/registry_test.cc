@@ -54,8 +54,8 @@ TEST_CASE("registrations that are refused") {
          r.features[0] = {"metadata.version", 26, 30};
        },
        kUnsupportedVersion},
-      {"a broker of the last release, which doesn't know the cluster's quorate.version",
-       [](Request& r) { r.features.pop_back(); }, kUnsupportedVersion},
+      {"a broker that doesn't know the cluster's quorate.version", [](Request& r) { r.features.pop_back(); },
+       kUnsupportedVersion},
       {"no metadata.version", [](Request& r) { r.features.clear(); }, kInvalidRegistration},
       {"a range upside down",
        [](Request& r) {

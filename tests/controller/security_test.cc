@@ -176,19 +176,5 @@ TEST_CASE("a full security table refuses new entries, but accepts changes to exi
   }
 }
 
-TEST_CASE("ACLs, SCRAM users and quotas need quorate.version 5") {
-  ControllerConfig config = TestConfig();
-  config.quorate_version_max = 4;
-  Cluster cluster(config);
-  Controller& controller = cluster.controller();
-  for (const absl::Status& status :
-       {controller.CreateAcls({}, cluster.ctx()).status(), controller.DeleteAcls({}, cluster.ctx()).status(),
-        controller.AlterScramUsers({}, cluster.ctx()).status(),
-        controller.AlterClientQuotas({}, cluster.ctx()).status()}) {
-    CHECK(KafkaErrorOf(status) == kUnsupportedVersion);
-    CHECK_THAT(std::string(status.message()), matchers::Contains("needs level 5 of quorate.version"));
-  }
-}
-
 }  // namespace
 }  // namespace quorate::controller

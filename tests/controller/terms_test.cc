@@ -40,9 +40,6 @@ class TermsCluster : public Cluster {
   void Grow() {
     REQUIRE(Take(controller().CreatePartitions({{{"jobs", 3, std::nullopt}}, false}, ctx()))->topics.at(0).status.ok());
   }
-  void RaiseLevel() {
-    Commit({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionClusterMembers}});
-  }
   // Returns whether it had an effect. Each request names the term twice.
   bool Settle(int sender, int8_t action, const metadata::TermId& id, int64_t renewals = 0) {
     wire::SettleTermsRequest request;
@@ -163,15 +160,14 @@ TEST_CASE("After a recovery, terms wait, and a new topic begins above the lost h
   CHECK(BeginTermsOfTopic(c.jobs, "lost", draft) > metadata::LastRecovery(*c.image()).leader_epoch);
 }
 
-TEST_CASE("Beside release 0.4 no term is listed, and the rise of the level inherits them") {
-  TermsCluster c(kQuorateVersionClusterMembers - 1);
-  c.MoveFirstTo(2);
-  c.Grow();
-  for (const int32_t partition : {0, 1, 2}) CHECK(c.At({c.jobs, partition}).leader_epoch == 3);
+TEST_CASE("A log of release 0.4 lists no term, and the rise of the level inherits them") {
+  TermsCluster c(kQuorateVersionMin);
+  for (const int owner : {2, 1, 2}) c.MoveFirstTo(owner);
   const bool is_deleted = GENERATE(true, false);
   if (is_deleted) c.Commit({metadata::RemoveTopicRecord{c.jobs}});
+  c.Backdate(9);
   CHECK(c.terms().digest() == MetadataDigest());
-  c.RaiseLevel();
+  c.Elect();
   if (is_deleted) c.CreateJobs("100");
   CHECK(c.At({c.jobs, 0}).leader_epoch == (is_deleted ? 4 : 3));
   CHECK(c.IsBlocked(0));

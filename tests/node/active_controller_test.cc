@@ -66,6 +66,9 @@ struct Harness {
   // Claims on top of `records`, as if they had been committed.
   void Claim(const std::vector<metadata::Record>& records) {
     metadata::ImageBuilder builder(slot.Load());
+    REQUIRE(
+        builder.Replay(metadata::FeatureLevelRecord{std::string(kMetadataVersionFeature), kMetadataVersionMax}).ok());
+    REQUIRE(builder.Replay(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionMin}).ok());
     for (const metadata::Record& record : records) REQUIRE(builder.Replay(record).ok());
     const MetadataImagePtr image = std::move(builder).Build(slot.Load()->provenance()).image;
     slot.Store(image);
@@ -104,11 +107,9 @@ BrokerInfo Broker(int32_t id) {
   return broker;
 }
 
-const metadata::FeatureLevelRecord kVersion{std::string(kMetadataVersionFeature), kMetadataVersionMax};
-
 TEST_CASE("A session's end that the log refuses to take is tried again after a pause, not at once for ever") {
   Harness harness(1);
-  harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
+  harness.Claim({metadata::RegisterBrokerRecord{Broker(1)}});
   harness.executor.RunFor(absl::Seconds(8));
   CHECK(harness.log->warnings == 0);
   harness.executor.RunUntil(harness.clock.Now() + absl::Seconds(2), 10'000);
@@ -119,7 +120,7 @@ TEST_CASE("A session's end that the log refuses to take is tried again after a p
 TEST_CASE("I-19, F-B08: what was decided and not committed is gone with the leadership, and nothing else") {
   std::vector<absl::Status> answers;  // outlives the harness, whose end completes what is open
   Harness harness(64u << 20);
-  harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
+  harness.Claim({metadata::RegisterBrokerRecord{Broker(1)}});
   const auto create = [&](const std::string& name) {
     harness.Submit<controller::CreateTopicsRequest>(
         {.topics = {{.name = name, .partitions = 3, .replication_factor = 1}}},
@@ -158,7 +159,7 @@ TEST_CASE("I-19, F-B08: what was decided and not committed is gone with the lead
 
 TEST_CASE("M-23: a snapshot that is loaded under an active controller ends its term") {
   Harness harness(64u << 20);
-  harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
+  harness.Claim({metadata::RegisterBrokerRecord{Broker(1)}});
   REQUIRE(harness.active.active());
   harness.engine->RunOnStrand([&] { harness.active.OnLoaded(MetadataImage::Empty()); });
   CHECK_FALSE(harness.active.active());
@@ -168,7 +169,7 @@ TEST_CASE("M-23: a snapshot that is loaded under an active controller ends its t
 
 TEST_CASE("Only so many answers wait for the commit of what they rest on (I-25)") {
   Harness harness(64u << 20);
-  harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
+  harness.Claim({metadata::RegisterBrokerRecord{Broker(1)}});
   const auto created = [](const absl::StatusOr<controller::CreateTopicsResponse>&) {};
   harness.Submit<controller::CreateTopicsRequest>(
       {.topics = {{.name = "orders", .partitions = 1, .replication_factor = 1}}}, created);
@@ -196,7 +197,7 @@ TEST_CASE("A request in several parts of which only the first was taken is repor
   create.topics.push_back({.name = "wide", .partitions = 8000});
   std::optional<absl::Status> answer;
   Harness harness(200'000);  // the last part alone has more bytes
-  harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
+  harness.Claim({metadata::RegisterBrokerRecord{Broker(1)}});
   const Offset before = harness.engine->NextOffset();
   harness.Submit<controller::CreateTopicsRequest>(
       create, [&](const absl::StatusOr<controller::CreateTopicsResponse>& r) { answer = r.status(); });
@@ -212,7 +213,7 @@ TEST_CASE("A request in several parts is answered once, as a whole; and when lea
   const bool loses = GENERATE(false, true);
   std::vector<absl::StatusOr<controller::CreateTopicsResponse>> answers;
   Harness harness(64u << 20);
-  harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
+  harness.Claim({metadata::RegisterBrokerRecord{Broker(1)}});
   controller::CreateTopicsRequest create;
   for (int i = 0; i < 3333; ++i) create.topics.push_back({.name = "t" + std::to_string(i), .partitions = 2});
   harness.Submit<controller::CreateTopicsRequest>(
@@ -233,7 +234,7 @@ TEST_CASE("A request in several parts is answered once, as a whole; and when lea
 
 TEST_CASE("A heartbeat that waits for its turn counts from its arrival") {
   Harness harness(64u << 20);
-  harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}, metadata::RegisterBrokerRecord{Broker(2)}});
+  harness.Claim({metadata::RegisterBrokerRecord{Broker(1)}, metadata::RegisterBrokerRecord{Broker(2)}});
   std::optional<bool> fenced;
   harness.engine->RunOnStrand([&] {  // a long turn, in which both arrive; the rumour first
     harness.Submit<controller::BrokerGoneRequest>(

@@ -10,7 +10,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
-#include "metadata/version_gate.h"
 #include "node/records_fixture.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
@@ -194,15 +193,14 @@ class SecondDirectory : public RecordsCluster {
  public:
   static constexpr int kPartitions = 6;
 
-  explicit SecondDirectory(int16_t level = kQuorateVersionMax) : RecordsCluster(3) {
+  SecondDirectory() : RecordsCluster(3) {
     DirectoryIdentity identity = At(3).identity;
     identity.directory_id = DirectoryId(Uuid(9, 901));
     identity.initial_voters.reset();
     REQUIRE(FormatDirectory(&At(3).files, "/more", identity).ok());
     At(3).options.log_dirs = {"/data", "/more"};
-    for (int id = 1; id <= 3; ++id) At(id).options.quorate_version_max = level;
     StartAll();
-    REQUIRE(Await([&] { return Image(3)->quorate_version() == level; }));
+    REQUIRE(Await([&] { return Image(3)->quorate_version() == kQuorateVersionMax; }));
     producer_ = MakeProducer(1);
   }
 
@@ -254,9 +252,7 @@ class SecondDirectory : public RecordsCluster {
 };
 
 TEST_CASE("partitions are spread over log.dirs, and a failed directory takes only its replicas offline") {
-  const int16_t level = GENERATE(int16_t{4}, kQuorateVersionMax);
-  const bool halts = level < metadata::kQuorateVersionOfflineReplicas;
-  SecondDirectory cluster(level);
+  SecondDirectory cluster;
   const std::vector<int32_t> held = cluster.Fill(3);
   REQUIRE(held.size() == SecondDirectory::kPartitions / 2);
   const auto in_sync = [&](int32_t p) { return cluster.State(p).InIsr(NodeId(3)); };
@@ -266,7 +262,7 @@ TEST_CASE("partitions are spread over log.dirs, and a failed directory takes onl
   // Only one partition in /more got a write, but broker 3 must leave the ISR of every partition in /more.
   for (const int32_t p : held) CHECK(cluster.Await([&] { return !in_sync(p); }));
   cluster.executor().RunFor(absl::Seconds(20));
-  CHECK(cluster.At(3).fault.ok() == !halts);
+  CHECK(cluster.At(3).fault.ok());
   const auto count_changes = [&] {
     int32_t changes = 0;
     for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) changes += cluster.State(p).partition_epoch;
@@ -274,7 +270,7 @@ TEST_CASE("partitions are spread over log.dirs, and a failed directory takes onl
   };
   const int32_t settled = count_changes();
   for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) {
-    CHECK(in_sync(p) == (!halts && std::count(held.begin(), held.end(), p) == 0));
+    CHECK(in_sync(p) == (std::count(held.begin(), held.end(), p) == 0));
     if (p != held.front()) REQUIRE(cluster.Write(p, "during").ok());
   }
   cluster.executor().RunFor(absl::Seconds(20));
@@ -319,16 +315,8 @@ TEST_CASE("a broker starts despite an unavailable directory, whose replicas stay
   }
 }
 
-TEST_CASE("a broker with a failed directory halts if quorate.version is too low for offline replicas") {
-  SecondDirectory cluster(4);
-  REQUIRE(cluster.RestartWithout("/more", EIO) == absl::OkStatus());
-  REQUIRE(cluster.Await([&] { return !cluster.At(3).fault.ok(); }, absl::Minutes(1)));
-  CHECK(absl::StrContains(cluster.At(3).fault.message(), "needs level 5"));
-}
-
 TEST_CASE("a directory that fails before the broker has any metadata takes only its replicas offline") {
-  const int16_t level = GENERATE(int16_t{4}, kQuorateVersionMax);
-  SecondDirectory cluster(level);
+  SecondDirectory cluster;
   const std::vector<int32_t> held = cluster.Fill(3);
   REQUIRE_FALSE(held.empty());
   cluster.Crash(3);
@@ -337,10 +325,6 @@ TEST_CASE("a directory that fails before the broker has any metadata takes only 
   REQUIRE(cluster.Start(3) == absl::OkStatus());
   cluster.Break("/more");
   cluster.executor().RunFor(absl::Minutes(1));
-  if (level < metadata::kQuorateVersionOfflineReplicas) {
-    CHECK_FALSE(cluster.At(3).fault.ok());
-    return;
-  }
   REQUIRE(cluster.At(3).fault == absl::OkStatus());
   for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) {
     CHECK(cluster.State(p).InIsr(NodeId(3)) == (std::count(held.begin(), held.end(), p) == 0));

@@ -204,17 +204,12 @@ TEST_CASE("Publishers never see the restored metadata without the recovery", "[r
   CHECK(watcher->before == 0);
 }
 
-TEST_CASE("A recovered controller halts while quorate.version is held, and goes on without the hold", "[recovery]") {
-  RecoveringCluster c(1, GENERATE(int16_t{2}, int16_t{6}));
+TEST_CASE("A recovery keeps a held quorate.version", "[recovery]") {
+  RecoveringCluster c(1, kQuorateVersionMin);
   c.Crash(1);
   c.Form(1);
-  REQUIRE(c.Start(1).ok());
-  REQUIRE(c.Await([&] { return !c.At(1).fault.ok(); }));
-  CHECK(absl::StrContains(c.At(1).fault.message(), "quorate.version.max"));
-  c.Crash(1);
-  c.At(1).options.quorate_version_max = kQuorateVersionMax;
   c.Run(1);
-  CHECK(c.Image(1)->quorate_version() >= kQuorateVersionRecovery);
+  CHECK(c.Image(1)->quorate_version() == kQuorateVersionMin);
   CHECK(c.Image(1)->has_unconfirmed_recovery());
   CHECK(c.Values(1) == Texts{"first"});
 }

@@ -104,7 +104,6 @@ const std::map<std::string, std::string>& ForbiddingSettings() {
       {"log.message.timestamp.before.max.ms=0", "produce: error 32"},
       {"offsets.topic.replication.factor=32767", "commit"},
       {"quorate.quorum.founding=never", "start"},
-      {"quorate.version.max=0", "produce"},
       {"max.decompressed.message.bytes=1", "produce: error 10"},
       {"message.max.bytes=0", "produce: error 10"},
   };

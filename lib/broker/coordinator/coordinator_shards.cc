@@ -40,9 +40,8 @@ void CoordinatorShards<Kind>::Handle(int32_t partition, Caller caller, Request r
     if (found != shards_.end()) shard = found->second;
     has_topic = topic_ != TopicId() || stopped_;
   }
-  if (shard == nullptr || !context_->table->takes_records()) {
-    const wire::ErrorCode error =
-        shard == nullptr && has_topic ? wire::kNotCoordinator : wire::kCoordinatorNotAvailable;
+  if (shard == nullptr) {
+    const wire::ErrorCode error = has_topic ? wire::kNotCoordinator : wire::kCoordinatorNotAvailable;
     return std::move(respond)(Kind::Refuse(request, caller.version, error));
   }
   shard->Handle(std::move(caller), std::move(request), std::move(respond), verification);

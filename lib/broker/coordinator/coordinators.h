@@ -59,7 +59,7 @@ class GroupCoordinators {
 //   those partitions. In __consumer_offsets, it also appends their offset commits.
 //
 // If this broker can't act as a transactional id's coordinator, the error is NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE
-// or COORDINATOR_LOAD_IN_PROGRESS. If the feature quorate.version is below level 4, the error is UNSUPPORTED_VERSION.
+// or COORDINATOR_LOAD_IN_PROGRESS.
 //
 // Thread-safe. `respond` runs exactly once, on any thread, possibly before the call returns. It must not block.
 

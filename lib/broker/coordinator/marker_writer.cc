@@ -237,8 +237,6 @@ void MarkerWriter::WriteOne(const std::string& topic, int32_t index, const group
   const PartitionTable::LookupResult found = table_->Find(absl::string_view(topic), index);
   if (found.error != wire::kNone) return std::move(done)(found.error, {});
   if (found.partition == nullptr) return std::move(done)(wire::kNotLeaderOrFollower, {});
-  if (table_->image()->quorate_version() < kQuorateVersionTransactions)
-    return std::move(done)(wire::kUnsupportedVersion, {});
   partition::Write write;
   write.deadline = context_->clock->Now() + context_->options.request_timeout;
   const int64_t wall_ms = context_->WallMs();

@@ -55,7 +55,6 @@ void NodeTransactions::Handle(transactions::Caller caller, transactions::Request
   const std::optional<TopicInfo> topic = image->FindTopic(kTransactionsTopic);
   const std::string& id = transactions::IdOf(request);
   wire::ErrorCode error = topic.has_value() ? wire::kNone : wire::kNotCoordinator;
-  if (image->quorate_version() < kQuorateVersionTransactions) error = wire::kUnsupportedVersion;
   if (id.empty()) error = wire::kInvalidRequest;
   if (error != wire::kNone) return std::move(respond)(transactions::Refuse(request, caller.version, error));
   const int32_t index = wire::CoordinatorPartition(id, topic->partition_count);

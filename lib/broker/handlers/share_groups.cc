@@ -9,7 +9,6 @@
 #include "cluster/server/handlers/auto_create.h"
 #include "cluster/server/handlers/repeats.h"
 #include "cluster/server/ruling.h"
-#include "metadata/version_gate.h"
 
 namespace quorate::kafka {
 namespace {
@@ -25,11 +24,6 @@ using wire::ShareGroupDescribeResponse;
 auto ToNewShareGroup(const Backend& backend) {
   return [backend]<typename Request, typename Response>(const Call& call, Request request, Reply<Response> reply) {
     const MetadataImagePtr image = backend.requests->Image();
-    if (const absl::Status early = metadata::RequireQuorateVersion(*image, kQuorateVersionShareGroups, "A share group");
-        !early.ok()) {
-      return std::move(reply)(
-          std::get<Response>(groups::Refuse(request, call.version(), wire::kUnsupportedVersion, early.message())));
-    }
     if (image->FindTopic(broker::kShareStateTopic).has_value())
       return RouteOne<Response>(backend, call, std::move(request), std::move(reply));
     CreateTopicsAndThen(backend, call, ShareStateTopic(PropertiesOf(backend), *image),

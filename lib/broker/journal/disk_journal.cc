@@ -88,7 +88,6 @@ absl::StatusOr<std::unique_ptr<DiskJournal>> DiskJournal::Open(JournalOptions op
 DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments> segments, RecoveredJournal state)
     : options_(std::move(options)),
       last_broker_epoch_(ProvenEpoch(state.catalog)),
-      quorate_version_(options_.quorate_version),
       segments_(std::move(segments)),
       queue_(options_, &catalog_),
       space_(std::make_unique<FreeSpace>(options_, &catalog_)),
@@ -236,11 +235,6 @@ void DiskJournal::WriteBrokerEpoch(int64_t broker_epoch, Done done) {
   change.type = Change::Type::kBrokerEpoch;
   change.offset = Offset(broker_epoch);
   queue_.PushChange(PartitionKey(), std::move(change), std::move(done));
-}
-
-void DiskJournal::SetQuorateVersion(int16_t level) {
-  quorate_version_ = level;
-  loop_.SetQuorateVersion(level);
 }
 
 void DiskJournal::Flush(Done done) { queue_.PushChange(PartitionKey(), std::nullopt, std::move(done)); }
@@ -517,7 +511,6 @@ std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
 // with the journal's next write.
 void DiskJournal::SaveDamage(const PartitionKey& key) {
   settler_->SaveCatalogs();
-  if (quorate_version_ < kQuorateVersionJournal) return;
   Change change;
   change.type = Change::Type::kDamage;
   queue_.PushChange(key, std::move(change), [](const absl::Status& /*status*/) {});

@@ -64,7 +64,6 @@ class DiskJournal final : public Journal {
   void Reset(PartitionKey key, Offset offset, Done done) override;
   void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) override;
   void SetBrokerEpoch(int64_t broker_epoch, Done done) override;
-  void SetQuorateVersion(int16_t level) override;
   void Flush(Done done) override;
   void RaiseWatermark(PartitionKey key, Offset high_watermark) override;
   void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override;
@@ -157,7 +156,6 @@ class DiskJournal final : public Journal {
 
   const JournalOptions options_;
   std::optional<int64_t> last_broker_epoch_;  // a packed Proof
-  std::atomic<int16_t> quorate_version_;
   std::unique_ptr<JournalSegments> segments_;
   SharedCatalog catalog_;
 

@@ -200,15 +200,12 @@ struct CompactionLimits {
   absl::Duration max_lag = config::Millis(config::TopicDefaults().max_compaction_lag_ms);
   absl::Duration delete_retention = config::Millis(config::TopicDefaults().delete_retention_ms);
   absl::Duration producer_expiration = BrokerOptions{}.producer_id_expiration;
-  // If set, compaction keeps all transaction markers. Set it while another replica may have a transaction's records but
-  // not yet its marker. That replica must still be able to fetch the marker, or its transaction would stay open.
-  bool keeps_markers = false;
   // Called before each step of the compaction, on the settler's thread and without a lock held. Returning false cancels
   // the rest of the pass. If the function is null, every step is permitted.
   std::function<bool()> permitted = nullptr;
   int64_t now_ms_max = INT64_MAX;  // ages count up to this time at most, whatever the clock says
   // The offset below which all other replicas have compacted. If set, tombstones and markers go only below it, and the
-  // log records CompactionState::purged_to, which release 0.3 can't read.
+  // log records CompactionState::purged_to.
   std::optional<Offset> compacted_elsewhere = std::nullopt;
 };
 
@@ -223,13 +220,6 @@ enum class FlushMode {
   kNone,     // a change completes when it is written, as in Kafka; it is synced within a second
 };
 
-// Once quorate.version reaches this level, no node can be downgraded to release 0.2. The journal may then use two
-// features that release 0.2 lacks: entries that describe damaged offsets, and several data directories.
-inline constexpr int16_t kQuorateVersionJournal = 3;
-// Once quorate.version reaches this level, busy partitions may write straight to their segments. The journal then holds
-// "extent" entries that point to those batches.
-inline constexpr int16_t kQuorateVersionDirectWrites = 6;
-
 struct JournalOptions {
   std::string path;          // the data directory; must exist
   DirectoryId directory_id;  // from its meta.properties
@@ -238,7 +228,6 @@ struct JournalOptions {
   // this option, Open creates the missing journal instead. Set it only if the directory was just formatted, or comes
   // from a release without partitions.
   bool create = false;
-  int16_t quorate_version = kQuorateVersionJournal;  // applies until SetQuorateVersion is called
 
   // quorate.data.journal.bytes: the journal's size. It is reduced if it exceeds an eighth of the volume.
   uint64_t journal_bytes = BrokerOptions{}.journal_bytes;
@@ -303,8 +292,7 @@ class Journal {
   // ---- Queries ----
   // All partitions, by key, as they are on disk at the time of the call.
   [[nodiscard]] virtual std::vector<KnownPartition> Partitions() const = 0;
-  // Returns the status and the partitions of each directory. Until quorate.version reaches kQuorateVersionJournal, all
-  // new partitions go to the first directory.
+  // Returns the status and the partitions of each directory.
   [[nodiscard]] virtual std::vector<DirectoryState> Directories() const = 0;
   // Whether the partition was created and not removed since, even if that isn't on disk yet.
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
@@ -346,8 +334,6 @@ class Journal {
   virtual void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) = 0;
   // Stores the epoch that LastBrokerEpoch returns after the next start. The number may be a packed Proof.
   virtual void SetBrokerEpoch(int64_t broker_epoch, Done done) = 0;
-  // Sets the cluster's level of quorate.version, which decides the formats that may be written. It isn't persisted.
-  virtual void SetQuorateVersion(int16_t level) = 0;
   // Completes when all earlier changes are on disk, also with FlushMode::kNone.
   virtual void Flush(Done done) = 0;
   // Call it whenever the high watermark rises. The call is cheap. The value reaches the disk with the next append or

@@ -1,7 +1,7 @@
 // File: broker/journal/proof.h
 //
-// What a data directory stores to show that it has all acknowledged records: a broker epoch, and from quorate.version 7
-// on how that epoch ended. Both share one number, so that they change atomically (docs/internals/formats/journal.md).
+// What a data directory stores to show that it has all acknowledged records: a broker epoch, and how that epoch ended.
+// Both share one number, so that they change atomically (docs/internals/formats/journal.md).
 //
 // This type only holds data, and does no locking.
 #ifndef QUORATE_BROKER_JOURNAL_PROOF_H_
@@ -14,7 +14,7 @@ namespace quorate::journal {
 
 struct Proof {
   enum class State : uint8_t {
-    kUnknown = 0,  // written below quorate.version 7; `directories` says nothing either
+    kUnknown = 0,  // as written by release 0.3 or earlier; `directories` says nothing either
     kRunning = 1,
     kStopped = 2,
     kTorn = 3,  // recovery has dropped a last write that wasn't known to be synced

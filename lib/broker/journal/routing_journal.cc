@@ -118,11 +118,6 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
       return opened.status();
     }
   }
-  // Release 0.2 supports only one data directory. While a downgrade to that release is possible, all new partitions
-  // therefore go to journals_[0]. That must be the directory with the existing partitions, so move the non-empty
-  // directories to the front.
-  std::stable_partition(routing->journals_.begin(), routing->journals_.end(),
-                        [](const auto& journal) { return !journal->Partitions().empty(); });
   const std::optional<Placement> stored =
       options.placement_path.empty() ? std::nullopt : ReadPlacement(common.files, options.placement_path);
   if (!routing->unavailable_.empty()) {
@@ -372,8 +367,6 @@ DiskJournal* RoutingJournal::OfLocked(const PartitionKey& key) const {
   return (online == journals_.end() ? journals_.front() : *online).get();
 }
 
-size_t RoutingJournal::CountPlaces() const { return quorate_version_ < kQuorateVersionJournal ? 1 : journals_.size(); }
-
 // A directory is quiet if it gets less than half of an even share of the appended bytes. Every append raises the debt
 // of all directories, and each directory pays with its own appends. A debt of one tail is tolerated, so that bursts
 // don't count. The debt is capped, so that a directory stops being quiet soon after it becomes busy.
@@ -420,7 +413,7 @@ absl::Status RoutingJournal::CheckAppendTo(PartitionKey key) const {
   if (const std::optional<size_t> route = RouteOf(key)) return journals_[*route]->CheckAppendTo(key);
   absl::Status status = CheckPresent(key);
   if (!status.ok()) return status;
-  for (size_t i = CountPlaces(); i-- > 0;) {
+  for (size_t i = journals_.size(); i-- > 0;) {
     status = journals_[i]->CheckAppendTo(key);
     if (status.ok()) break;
   }
@@ -444,7 +437,7 @@ void RoutingJournal::CreateIn(absl::string_view path, PartitionKey key, std::str
 void RoutingJournal::CreateNow(absl::string_view path, const PartitionKey& key, std::string topic, Done done) {
   enum class Obstacle : uint8_t { kNone, kCordoned, kRefusesAppends, kUnusable, kHasLeftover };
   std::vector<Obstacle> obstacles;
-  for (size_t i = 0, places = CountPlaces(); i < places; ++i) {
+  for (size_t i = 0; i < journals_.size(); ++i) {
     const bool is_unusable = journals_[i]->is_offline() || journals_[i]->WriteAge() > kHungAfter;
     const bool refuses = !is_unusable && !journals_[i]->CheckAppendTo(key).ok();
     obstacles.push_back(is_unusable ? Obstacle::kUnusable : refuses ? Obstacle::kRefusesAppends : Obstacle::kNone);
@@ -685,11 +678,6 @@ void RoutingJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
   if (placement_ != nullptr) placement_->SetBrokerEpoch(Proof::Unpack(broker_epoch).broker_epoch);
   const auto joined = AfterAll(journals_.size(), std::move(done));
   for (const auto& journal : journals_) journal->SetBrokerEpoch(broker_epoch, joined);
-}
-
-void RoutingJournal::SetQuorateVersion(int16_t level) {
-  quorate_version_ = level;
-  for (const auto& journal : journals_) journal->SetQuorateVersion(level);
 }
 
 void RoutingJournal::Flush(Done done) {

@@ -111,7 +111,6 @@ class RoutingJournal final : public Recognizable<RoutingJournal, Journal> {
   [[nodiscard]] std::vector<DirectoryState> Directories() const override;
   [[nodiscard]] std::optional<int64_t> LastBrokerEpoch() const override;
   void SetBrokerEpoch(int64_t broker_epoch, Done done) override;
-  void SetQuorateVersion(int16_t level) override;
   void Flush(Done done) override;
   void SetSegmentLimits(PartitionKey key, SegmentLimits limits) override;
   void OnSegmentLimitsSet() override;
@@ -126,10 +125,7 @@ class RoutingJournal final : public Recognizable<RoutingJournal, Journal> {
 
  private:
   explicit RoutingJournal(const JournalOptions& options)
-      : gate_(options.clock, options.queue_bytes),
-        log_sink_(options.log_sink),
-        tail_bytes_(options.tail_bytes),
-        quorate_version_(options.quorate_version) {}
+      : gate_(options.clock, options.queue_bytes), log_sink_(options.log_sink), tail_bytes_(options.tail_bytes) {}
 
   struct AbsentPartition {
     size_t directory = 0;  // index into unavailable_
@@ -153,8 +149,6 @@ class RoutingJournal final : public Recognizable<RoutingJournal, Journal> {
   void AppendNow(std::vector<PartitionAppend> appends, uint64_t bytes, Done done);
   void CreateNow(absl::string_view path, const PartitionKey& key, std::string topic, Done done);
   void FlushNow(Done done);
-  // Returns how many journals may take new partitions. These journals come first in journals_.
-  [[nodiscard]] size_t CountPlaces() const;
   // Counts an append of `bytes` to journals_[index], and returns whether that directory is quiet.
   bool CountAppend(size_t index, uint64_t bytes) QUORATE_REQUIRES(mutex_);
   void ForgetIfRemoved(const PartitionKey& key);
@@ -182,7 +176,6 @@ class RoutingJournal final : public Recognizable<RoutingJournal, Journal> {
   std::unique_ptr<Mover> mover_;
 
   const uint64_t tail_bytes_;
-  std::atomic<int16_t> quorate_version_;
 
   // Lock this mutex before the mutex of a journal or of the placement file.
   mutable Mutex mutex_;

@@ -21,11 +21,7 @@ bool HasReplica(const metadata::PartitionState& partition, NodeId broker) {
 class PartitionSieve {
  public:
   PartitionSieve(const MetadataImage& image, NodeId self, const AffectedPartitions::IsUsed& is_used)
-      : image_(image),
-        topics_(image.state().topics()),
-        self_(self),
-        level_(image.quorate_version()),
-        is_used_(is_used) {}
+      : image_(image), topics_(image.state().topics()), self_(self), is_used_(is_used) {}
 
   // Returns null if the partition doesn't exist, or has no replica on this node.
   const metadata::PartitionState* FindOurs(const PartitionId& id) {
@@ -44,7 +40,7 @@ class PartitionSieve {
       checked_topic_ = partition.topic();
       used_ = is_used_(topics_.topics[partition.topic()].id);
     }
-    if (used_ || !MayBeDormant(level_, partition.replica_count(), partition.recovery())) return true;
+    if (used_ || !MayBeDormant(partition.recovery())) return true;
     if (partition.leader() != self_) return false;
     for (size_t i = 0; i < partition.replica_count(); ++i) {
       const BrokerInfo* outside = partition.in_isr(i) ? nullptr : image_.FindBroker(partition.replica(i));
@@ -57,7 +53,6 @@ class PartitionSieve {
   const MetadataImage& image_;
   const metadata::TopicsState& topics_;
   const NodeId self_;
-  const int16_t level_;
   const AffectedPartitions::IsUsed& is_used_;
   TopicId found_;
   const metadata::TopicState* topic_ = nullptr;  // the state of topic `found_`, or null

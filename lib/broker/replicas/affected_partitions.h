@@ -35,14 +35,9 @@
 
 namespace quorate::broker {
 
-// The lowest level of the feature quorate.version at which a replicated partition may stay dormant, that is, unopened
-// on all brokers. At this level and above, a leader that opens a partition tells its followers to open it too.
-inline constexpr int16_t kDormancyLevel = 2;
-
-// Whether a replica that has no log on this node can stay closed until a request arrives for it.
-inline bool MayBeDormant(int16_t level, size_t replicas, LeaderRecoveryState recovery) {
-  return recovery == LeaderRecoveryState::kRecovered && (replicas == 1 || level >= kDormancyLevel);
-}
+// Whether a replica that has no log on this node can stay closed until a request arrives for it. A leader that opens a
+// partition tells its followers to open it too.
+inline bool MayBeDormant(LeaderRecoveryState recovery) { return recovery == LeaderRecoveryState::kRecovered; }
 
 class AffectedPartitions {
  public:

@@ -69,9 +69,6 @@ struct BrokerContext : ReplicationContext {
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
   std::shared_ptr<MarkerSearches> marker_searches;
   std::shared_ptr<ExpiryClock> expiry_clock = std::make_shared<ExpiryClock>();
-  // Whether the metadata identifies lossy leader elections: those that may have lost committed records, such as unclean
-  // elections. True once the feature quorate.version has reached the level kQuorateVersionElr.
-  std::atomic<bool> knows_lossy_elections{false};
   std::atomic<int32_t> recovery_epoch{0};        // see ReplicaOptions::recovery_epoch
   std::atomic<bool> awaits_registration{false};  // see Replicas::AwaitRegistration
   std::shared_ptr<RemoteRequests> remote;        // null without a channel to other brokers

@@ -98,7 +98,6 @@ void Housekeeping::ForgetProducers(Partition* partition, const partition::Settin
 
 // A follower normally takes its leader's log start offset. On a full disk it may be unable to fetch that offset.
 bool Housekeeping::RetainsByAge(const MetadataImage& image, const journal::PartitionKey& key) const {
-  if (image.quorate_version() < kQuorateVersionPolls) return true;
   const std::optional<PartitionInfo> info = image.FindPartition(TopicId(key.topic), key.partition);
   if (info.has_value() && info->leader == context_->options.self) return true;
   return ReasonOf(context_->journal->CheckAppendTo(key)) == Reason::kDiskFull;
@@ -183,12 +182,8 @@ void Housekeeping::Compact(const journal::PartitionKey& key, const partition::Se
   const MetadataImagePtr image = table_->image();
   const PartitionId id{TopicId(key.topic), key.partition};
   const std::optional<PartitionInfo> info = image->FindPartition(id.topic, id.partition);
-  if (image->quorate_version() < kQuorateVersionPolls) {
-    limits.keeps_markers = !info.has_value() || info->isr.size() < info->replicas.size();
-  } else {
-    const absl::Duration absence_max = std::max(settings.delete_retention, context_->options.replica_lag_time_max);
-    limits.compacted_elsewhere = info.has_value() ? polls_->CompactedElsewhere(id, *info, absence_max) : Offset(0);
-  }
+  const absl::Duration absence_max = std::max(settings.delete_retention, context_->options.replica_lag_time_max);
+  limits.compacted_elsewhere = info.has_value() ? polls_->CompactedElsewhere(id, *info, absence_max) : Offset(0);
   limits.permitted = [weak = weak_from_this(), topic = TopicId(key.topic), settings] {
     const std::shared_ptr<Housekeeping> self = weak.lock();
     return self != nullptr && self->MayCompact(topic, settings);

@@ -29,12 +29,11 @@ LogDoubts::LogDoubts(NodeId self, journal::Journal* journal, FormerDirectories f
   for (const journal::DirectoryState& directory : directories) {
     if (directory.proof.broker_epoch > newest.broker_epoch) newest = directory.proof;
   }
-  stores_state_ = newest.state != Proof::State::kUnknown;
   // This doubt makes the controller wait for the reports, and lets it accept that a directory has left.
   if (former_.has_lost != nullptr) worst_ = LogDoubt::kLost;
-  if (!stores_state_) {
+  if (newest.state == Proof::State::kUnknown) {
     if (worst_ == LogDoubt::kLost) return;
-    // The controller may not know doubts, so the proof covers all logs or none.
+    // A proof of release 0.3 or earlier covers all logs or none.
     proven_epoch_ = BrokerEpoch(journal->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
     return;
   }
@@ -116,8 +115,7 @@ void LogDoubts::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& d
 void LogDoubts::ListOpenDoubts() {
   const BrokerInfo* broker = image_->FindBroker(self_);
   if (broker == nullptr || broker->epoch != epoch_) return;
-  stores_state_ = image_->quorate_version() >= metadata::kQuorateVersionDoubts;
-  if (std::exchange(is_listed_, true) || worst_ == LogDoubt::kNone || !stores_state_) return;
+  if (std::exchange(is_listed_, true) || worst_ == LogDoubt::kNone) return;
   image_->ForEachReplicaOf(self_, [this](const PartitionId& id, const PartitionInfo& partition) {
     mutex_.AssertHeld();
     const LogDoubt doubt = AtStart(id);
@@ -152,7 +150,6 @@ void LogDoubts::StoreProof() {
   Proof proof{epoch_.value(), Proof::State::kRunning, directories_};
   if (open == LogDoubt::kTorn) proof.state = Proof::State::kTorn;
   if (open == LogDoubt::kNone && stopped_) proof.state = Proof::State::kStopped;
-  if (!stores_state_) proof.state = Proof::State::kUnknown;
   if (std::exchange(stored_, proof.Pack()) != proof.Pack())
     journal_->SetBrokerEpoch(stored_, [](const absl::Status&) {});
 }

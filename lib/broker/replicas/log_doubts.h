@@ -69,8 +69,7 @@ class LogDoubts {
   mutable Mutex mutex_;
   MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
-  bool stores_state_ QUORATE_GUARDED_BY(mutex_) = false;  // quorate.version is known to allow it
-  bool is_listed_ QUORATE_GUARDED_BY(mutex_) = false;     // until then, every doubt is open
+  bool is_listed_ QUORATE_GUARDED_BY(mutex_) = false;  // until then, every doubt is open
   absl::btree_map<metadata::LogDoubt, metadata::PartitionSet> open_ QUORATE_GUARDED_BY(mutex_);
   int64_t stored_ QUORATE_GUARDED_BY(mutex_) = -1;  // the last proof written, packed
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;

@@ -33,7 +33,6 @@
 #include "cluster/registration/producer_id_pool.h"
 #include "cluster/replication/isr_proposals.h"
 #include "metadata/records.h"
-#include "metadata/version_gate.h"
 #include "quorate/environment.h"
 #include "wire/errors.h"
 #include "wire/messages/log_offsets.h"
@@ -402,7 +401,6 @@ void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t versio
 
 wire::ErrorCode NodeReplicas::MoveReplica(absl::string_view topic, int32_t partition, absl::string_view path) {
   const MetadataImagePtr image = table_->image();
-  if (image->quorate_version() < metadata::kQuorateVersionDirectoryMoves) return wire::kUnsupportedVersion;
   const std::optional<TopicInfo> info = image->FindTopic(topic);
   if (!info.has_value() || !image->FindPartition(info->id, partition).has_value())
     return wire::kUnknownTopicOrPartition;
@@ -418,10 +416,7 @@ wire::ErrorCode NodeReplicas::MoveReplica(absl::string_view topic, int32_t parti
 }
 
 void NodeReplicas::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {
-  context_->producers->SetEnabled(image->quorate_version() >= kQuorateVersionProducerBudget);
-  context_->knows_lossy_elections = image->quorate_version() >= kQuorateVersionElr;
   context_->recovery_epoch = metadata::LastRecovery(*image).leader_epoch;
-  polls_->OnMetadata(*image);
   table_->OnMetadata(std::move(image), delta);
   polls_->StartIfUnfenced();
   strays_->OnMetadata();

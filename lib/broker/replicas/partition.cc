@@ -112,7 +112,6 @@ Partition::Partition(std::shared_ptr<BrokerContext> context, PartitionId id, std
 void Partition::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
                         std::optional<partition::IsrProposal> proposed) {
   if (proposed.has_value()) replica_.InheritProposal(*std::move(proposed));
-  replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
   replica_.SetRecoveryEpoch(context_->recovery_epoch);
   replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
   effects_.clear();  // The replica takes up its role only once the log is open.
@@ -130,7 +129,6 @@ void Partition::Postpone(Action action) {
 void Partition::Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers) {
   Enter([this, partition, peers = std::move(peers)]() mutable {
     if (closed_) return;
-    replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
     replica_.SetRecoveryEpoch(context_->recovery_epoch);
     // A partition with a single replica doesn't need its log before the first request.
     if (partition.replicas.size() > 1) OpenLog();
@@ -423,10 +421,7 @@ void Partition::StoreNow() {
 
 // ---- The producers' memory ----
 
-void Partition::SetProducerCapacity() {
-  const ProducerBudget& budget = *context_->producers;
-  replica_.producers().SetCapacity(budget.enabled() ? std::optional(budget.partition_capacity()) : std::nullopt);
-}
+void Partition::SetProducerCapacity() { replica_.producers().SetCapacity(context_->producers->partition_capacity()); }
 
 bool Partition::HasRoomFor(const partition::BatchInfo& batch) {
   if (batch.producer_id < 0 || batch.marker != partition::Marker::kNone) return true;

@@ -16,8 +16,6 @@
 #include <utility>
 
 #include "absl/strings/match.h"
-#include "cluster/replication/isr_keeper.h"
-#include "metadata/version_gate.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -50,6 +48,22 @@ journal::SegmentLimits LimitsOf(const partition::Settings& settings, const Parti
   return limits;
 }
 
+// A dormant partition has no records, so every replica in service is in sync. Returns nullopt if there is nothing to
+// propose.
+std::optional<ReplicaList> IsrOfDormant(const MetadataImage& image, const PartitionInfo& partition) {
+  ReplicaList wanted;
+  for (const NodeId replica : partition.replicas) {
+    const BrokerInfo* broker = image.FindBroker(replica);
+    if (broker != nullptr && broker->active()) {
+      wanted.push_back(replica);
+    } else if (partition.InIsr(replica)) {
+      return std::nullopt;  // the controller would refuse the whole list, and is about to take that member out
+    }
+  }
+  if (wanted.size() == partition.isr.size()) return std::nullopt;
+  return wanted;
+}
+
 }  // namespace
 
 std::vector<DormantIsrs::Entry> DormantIsrs::Take(const MetadataImage& image, size_t checks,
@@ -74,7 +88,7 @@ std::optional<DormantIsrs::Proposal> DormantIsrs::Propose(const MetadataImage& i
     if (!std::exchange(known->second.repeat, false)) return std::nullopt;
     return known->second.proposal;
   }
-  const std::optional<ReplicaList> wanted = IsrKeeper::Wanted(image, *partition);
+  const std::optional<ReplicaList> wanted = IsrOfDormant(image, *partition);
   if (!wanted.has_value()) return std::nullopt;
   Proposal proposal{{}, partition->leader_epoch, partition->partition_epoch};
   proposal.isr.reserve(wanted->size());
@@ -321,7 +335,7 @@ bool PartitionTable::IsUsed(const TopicId& topic) const {
 // A partition normally stays dormant until a request needs it. But a replicated partition can't stay dormant if it has
 // a log here. That log may be behind or ahead of the other replicas' logs.
 bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& info) const {
-  if (!MayBeDormant(level_, info.replicas.size(), info.recovery) || removed_.contains(id)) return false;
+  if (!MayBeDormant(info.recovery) || removed_.contains(id)) return false;
   return info.replicas.size() == 1 || !stored_topics_.contains(id.topic) ||
          !context_->journal->Has({id.topic.value(), id.partition});
 }
@@ -337,9 +351,7 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
 // A partition with only one replica normally needn't wait, because it can't have another leader. It waits only if it
 // may have been reassigned while this broker was down, or after Replicas::AwaitRegistration.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
-  const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
-  const bool may_be_outdated =
-      context_->awaits_registration || (level_ >= kDormancyLevel && (info.replicas.size() > 1 || may_have_moved));
+  const bool may_be_outdated = context_->awaits_registration || info.replicas.size() > 1 || image_->broker_count() > 1;
   const bool waits = !registered_ && info.leader == context_->options.self && may_be_outdated;
   waited_to_lead_ = waited_to_lead_ || waits;
   return waits;
@@ -387,8 +399,6 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     const MutexLock lock(mutex_);
     if (closed_) return;
     const MetadataImagePtr before = std::exchange(image_, std::move(image));
-    level_ = image_->quorate_version();
-    takes_records_.store(level_ >= kRecordsLevel, std::memory_order_relaxed);
     if (delta.everything) {
       names_.swap(former_names);
       check_all_partitions_ = true;

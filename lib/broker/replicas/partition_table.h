@@ -89,9 +89,6 @@ class DormantIsrs {
   std::deque<PartitionId> order_;  // keys of pending_, oldest first; may include keys that pending_ has dropped
 };
 
-// Topics accept records once the cluster's quorate.version feature has reached this level.
-inline constexpr int16_t kRecordsLevel = 1;
-
 // The background task updates at most this many partitions in one run, called a slice. Between slices, the executor can
 // run its timers.
 inline constexpr int kPartitionsPerSlice = 100;
@@ -126,8 +123,6 @@ class PartitionTable final : public DormantIsrSource, public std::enable_shared_
   LookupResult Find(const TopicId& topic, int32_t index);
 
   [[nodiscard]] MetadataImagePtr image() const;
-  // Whether the cluster's quorate.version has reached kRecordsLevel (docs/manual/upgrade.md).
-  [[nodiscard]] bool takes_records() const { return takes_records_.load(std::memory_order_relaxed); }
   // All Partitions that exist now.
   [[nodiscard]] std::vector<std::shared_ptr<Partition>> Partitions() const;
   // The existing Partitions of compacted topics.
@@ -216,7 +211,6 @@ class PartitionTable final : public DormantIsrSource, public std::enable_shared_
 
   const std::shared_ptr<BrokerContext> context_;
   const SettingsOf settings_;
-  std::atomic<bool> takes_records_{false};
   // The topics that the journal had at startup, each with its partitions' indexes. Never changes.
   absl::btree_map<TopicId, std::vector<int32_t>> stored_topics_;
 
@@ -225,7 +219,6 @@ class PartitionTable final : public DormantIsrSource, public std::enable_shared_
   absl::btree_map<TopicId, std::shared_ptr<Topic>> topics_
       QUORATE_GUARDED_BY(mutex_);  // ordered, for deterministic simulations
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_ QUORATE_GUARDED_BY(mutex_);
-  int16_t level_ QUORATE_GUARDED_BY(mutex_) = 0;  // the quorate.version level of image_
   DormantIsrs dormant_isrs_ QUORATE_GUARDED_BY(mutex_);
   AffectedPartitions affected_;  // changes not scanned yet; has its own lock
   // Set when every open partition must be checked against the image, for example because its topic may be gone.

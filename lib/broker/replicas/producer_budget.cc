@@ -36,7 +36,6 @@ void ProducerBudget::Configure(uint64_t bytes, absl::Duration retry_window) {
 }
 
 bool ProducerBudget::MakeRoom(partition::Producers& producers, int64_t now_ms) const {
-  if (!enabled_) return true;
   const int64_t until_ms = now_ms - retry_window_ms_;
   if (const size_t before = producers.size(); before >= partition_capacity()) {
     producers.Evict(1, until_ms);

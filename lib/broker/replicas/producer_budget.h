@@ -28,9 +28,6 @@ namespace quorate::broker {
 
 class Partition;
 
-// Below this quorate.version, each partition holds at most Producers::kProducersMax producers, and there is no budget.
-inline constexpr int16_t kQuorateVersionProducerBudget = 7;
-
 class ProducerBudget {
  public:
   static constexpr uint64_t kBytesPerProducer = 256;
@@ -66,10 +63,8 @@ class ProducerBudget {
 
   // Call it before the first partition exists.
   void Configure(uint64_t bytes, absl::Duration retry_window);
-  void SetEnabled(bool enabled) { enabled_ = enabled; }
-  [[nodiscard]] bool enabled() const { return enabled_; }
   [[nodiscard]] size_t partition_capacity() const { return std::min(capacity_, kPartitionProducersMax); }
-  [[nodiscard]] bool is_exceeded() const { return enabled_ && total_ > capacity_; }
+  [[nodiscard]] bool is_exceeded() const { return total_ > capacity_; }
 
   // Returns whether a leader may add a producer to `producers`. Evicts one of them if they fill a partition's capacity.
   bool MakeRoom(partition::Producers& producers, int64_t now_ms) const;
@@ -82,7 +77,6 @@ class ProducerBudget {
  private:
   size_t capacity_ = kPartitionProducersMax;  // in producers
   int64_t retry_window_ms_ = 0;
-  std::atomic<bool> enabled_{false};
   std::atomic<bool> is_evicting_{false};
   std::atomic<uint64_t> accounts_{0};
   std::atomic<size_t> total_{0};

@@ -55,7 +55,6 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
         NoteOpenTransactions();
       }
     }
-    // The capacity applies at every quorate.version, because a starting broker may still see an old level.
     log_.producers.SetCapacity(capacity_);
     Walk(std::max(next_, log_.start));
   }
@@ -179,13 +178,11 @@ void ProducerSnapshots::Cover(const partition::Replica& replica, Offset start) {
 
 void ProducerSnapshots::Save(const partition::Replica& replica) {
   if (!replica.open() || replica.awaits_producers()) return;
-  const size_t bytes_max =
-      budget_->enabled() ? journal::kLargeProducerSnapshotBytesMax : journal::kProducerSnapshotBytesMax;
-  std::string snapshot = replica.producers().Encode(bytes_max);
+  std::string snapshot = replica.producers().Encode(journal::kProducerSnapshotBytesMax);
   unsaved_bytes_ = 0;
   snapshot_bytes_ = snapshot.size();
   // It is harmless to skip or lose a snapshot: the log is then replayed from an older snapshot when it is next opened.
-  if (snapshot.size() > bytes_max) return;
+  if (snapshot.size() > journal::kProducerSnapshotBytesMax) return;
   saved_at_ = replica.end();
   journal_->SaveProducerSnapshot(key_, replica.end(), std::move(snapshot), [](const absl::Status& /*status*/) {});
 }

@@ -46,14 +46,8 @@ void NoteClockFault(const std::shared_ptr<BrokerContext>& context) {
 
 }  // namespace
 
-void PeerPolls::OnMetadata(const MetadataImage& image) {
-  if (enabled_ || channel_ == nullptr || image.quorate_version() < kQuorateVersionPolls) return;
-  context_->expiry_clock->AwaitOthers();
-  enabled_ = true;
-}
-
 void PeerPolls::StartIfUnfenced() {
-  if (started_ || !enabled_ || table_->ImageIfUnfenced() == nullptr || started_.exchange(true)) return;
+  if (started_ || channel_ == nullptr || table_->ImageIfUnfenced() == nullptr || started_.exchange(true)) return;
   context_->executor->Post([self = shared_from_this()] { self->BeginRound(); });
 }
 

@@ -25,9 +25,6 @@
 
 namespace quorate::broker {
 
-// From this level of quorate.version on, brokers answer polls, and replicas don't delete by their own judgement.
-inline constexpr int16_t kQuorateVersionPolls = 7;
-
 class PeerPolls : public std::enable_shared_from_this<PeerPolls> {
  public:
   PeerPolls(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
@@ -35,10 +32,10 @@ class PeerPolls : public std::enable_shared_from_this<PeerPolls> {
       : context_(std::move(context)),
         table_(std::move(table)),
         channel_(dependencies.channel),
-        controller_clock_(dependencies.controller_clock) {}
+        controller_clock_(dependencies.controller_clock) {
+    if (channel_ != nullptr) context_->expiry_clock->AwaitOthers();
+  }
 
-  // Call it with each image, before anything acts on that image.
-  void OnMetadata(const MetadataImage& image);
   // Call it when the broker may have been unfenced. Only then does its image list all the nodes to ask.
   void StartIfUnfenced();
   void Stop() { stopped_ = true; }
@@ -70,7 +67,6 @@ class PeerPolls : public std::enable_shared_from_this<PeerPolls> {
   const std::shared_ptr<PartitionTable> table_;
   ReplicaChannel* const channel_;
   const decltype(ReplicasDependencies::controller_clock) controller_clock_;
-  std::atomic<bool> enabled_{false};
   std::atomic<bool> started_{false};
   std::atomic<bool> stopped_{false};
 

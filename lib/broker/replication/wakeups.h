@@ -35,8 +35,7 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
 
   // Call it whenever `replica` may have followers to wake. It must run on the partition's strand (serial executor).
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
-  // Allows wake-ups to be sent. Call it once this broker is registered and the cluster's feature level quorate.version
-  // is 1 or higher. At level 0, a follower may still run an older release that can't store records.
+  // Allows wake-ups to be sent. Call it once this broker is registered.
   void Start();
   void Stop();
 

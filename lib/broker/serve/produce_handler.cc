@@ -15,7 +15,6 @@
 #include "broker/replicas/batch_walk.h"
 #include "broker/serve/leader_hints.h"
 #include "cluster/partition/batch_info.h"
-#include "metadata/version_gate.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
@@ -75,13 +74,6 @@ bool ReportsLogStart(wire::ErrorCode error) {
     default:
       return true;
   }
-}
-
-// Returns the error that Produce gets while quorate.version is below kRecordsLevel. Below that level, a broker may
-// still run an old release that can't store records. If that broker became the leader, accepted records would be lost.
-wire::BatchError TooEarly(const MetadataImage& image) {
-  const absl::Status early = metadata::RequireQuorateVersion(image, kRecordsLevel, "Taking records");
-  return {wire::kUnsupportedVersion, std::string(early.message()), {}};
 }
 
 // Prepares the batch for storage. Its bytes stay in the request's frame, unless `copies` is set or the topic
@@ -367,7 +359,6 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
     Refuse({error, "", {}}, slot);
   };
   if (part->found.error != wire::kNone) return refuse_for_now(part->found.error);
-  if (!table_->takes_records()) return Refuse(TooEarly(*table_->image()), slot);
   const TopicRules& rules = *part->found.rules;
   wire::Batch sent;
   if (wire::BatchError error = CheckRequest(call.request, call.version, rules, records, &sent); !error.ok()) {

@@ -5,8 +5,7 @@
 namespace quorate::broker {
 namespace {
 
-wire::ErrorCode CheckShareRequest(const wire::ShareFetchRequest& request, const MetadataImage& image) {
-  if (image.quorate_version() < kQuorateVersionShareGroups) return wire::kUnsupportedVersion;
+wire::ErrorCode CheckShareRequest(const wire::ShareFetchRequest& request) {
   const size_t group_bytes = request.group_id.value_or("").size();
   const size_t member_bytes = request.member_id.value_or("").size();
   if (group_bytes == 0 || group_bytes > INT16_MAX || member_bytes == 0 || member_bytes > groups::kShareMemberIdBytesMax)
@@ -64,7 +63,7 @@ void NodeShares::Acknowledge(const CallContext& context, uint64_t connection, wi
 
 void NodeShares::Handle(ShareDelivery::Call call) {
   wire::ShareFetchResponse refusal;
-  refusal.error_code = CheckShareRequest(call.request, *context_->table->image());
+  refusal.error_code = CheckShareRequest(call.request);
   if (refusal.error_code == wire::kNone && !call.fetches && call.request.share_session_epoch == 0)
     refusal.error_code = wire::kInvalidShareSessionEpoch;
   std::shared_ptr<ShareDelivery> delivery;

@@ -22,17 +22,6 @@ absl::Status FirstOffsetError(const absl::StatusOr<std::vector<PartitionOffset>>
   return status;
 }
 
-absl::Status CheckShareLevel(AdminClient& admin) {
-  const auto features = admin.DescribeFeatures();
-  if (!features.ok()) return features.status();
-  for (const FeatureDescription& feature : *features) {
-    if (feature.name != kQuorateVersionFeature || feature.level >= kQuorateVersionShareGroups) continue;
-    return Bad(absl::StrCat("Kafka's share groups need quorate.version ", kQuorateVersionShareGroups,
-                            ", but this cluster has ", feature.level, ". Finish its upgrade first"));
-  }
-  return absl::OkStatus();
-}
-
 absl::Status CheckCoordinatorKey(const ConfigDescription& config, const SourceGroups& groups, size_t brokers) {
   size_t number = 0;
   if (!absl::SimpleAtoi(config.value.value_or(""), &number)) return absl::OkStatus();
@@ -105,7 +94,7 @@ absl::Status CheckGroups(AdminClient& admin, const SourceCluster& source, const 
     resources.push_back({ConfigResource::Type::kBroker, absl::StrCat(broker.id.value())});
   const auto described = admin.DescribeConfigs(resources);
   if (!described.ok()) return described.status();
-  absl::Status status = groups.share_groups.empty() ? absl::OkStatus() : CheckShareLevel(admin);
+  absl::Status status;
   for (const ResourceDescription& broker : *described) {
     for (const ConfigDescription& config : broker.configs)
       status.Update(CheckCoordinatorKey(config, groups, brokers.size()));

@@ -285,9 +285,6 @@ absl::Status TargetCluster::StoreTopicIds() {
     const auto results = admin_.AlterConfigs(batch, /*validate_only=*/false);
     if (!results.ok()) return results.status();
     for (const auto& [topic, status] : *results) {
-      // A cluster below quorate.version 11 imports without that check.
-      const auto error = KafkaErrorOf(status);
-      if (error == kafka_errors::kInvalidConfig || error == kafka_errors::kUnsupportedVersion) return absl::OkStatus();
       if (!status.ok()) return ErrorAbout(absl::StrCat("topic ", topic.name), status);
     }
   }

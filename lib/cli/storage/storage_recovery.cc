@@ -304,12 +304,6 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
     return Fail(context, absl::StrCat("node ", best.options.id.value(), " has the best log, but isn't a controller"),
                 "Give it the controller role and a controller listener, or leave it out and accept the larger loss");
   }
-  if (best.options.quorate_version_max < kQuorateVersionRecovery) {
-    return Fail(context,
-                absl::StrCat("a recovery raises quorate.version to ", kQuorateVersionRecovery,
-                             ", but quorate.version.max is ", best.options.quorate_version_max),
-                "Remove that setting, install this release on all nodes, and repeat the command. Nothing was changed");
-  }
   const absl::StatusOr<Epoch> epoch = FormNewQuorum(best.storage);
   if (!epoch.ok()) return Fail(context, epoch.status());
   out << "\nNode " << best.options.id.value() << " is the only voter of a new quorum, from epoch " << epoch->value()

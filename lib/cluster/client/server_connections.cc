@@ -90,8 +90,8 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
   }
   absl::StatusOr<Server> server = Server{.endpoint = endpoint, .deadline = deadline, .speaks_kafka = true};
   // A quorate server is recognized by the feature quorate.version in its ApiVersions response. The connection's
-  // handshake uses ApiVersions v3, which omits all features whose lowest level is 0. quorate.version is such a feature.
-  // So send ApiVersions again, in a newer version.
+  // handshake uses ApiVersions v3, which omits all features whose lowest level is 0. In release 1.1, quorate.version
+  // is such a feature. So send ApiVersions again, in a newer version.
   const absl::StatusOr<wire::ApiVersionsResponse> apis = ApiVersions(*server);
   if (apis.ok()) {
     const auto offers = [&](wire::ApiKey key) {

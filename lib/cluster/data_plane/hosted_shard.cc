@@ -150,7 +150,6 @@ HostedShard::HostedShard(std::shared_ptr<ShardContext> context, PartitionId id, 
       partition::ReplicaOptions{.self = leader_,
                                 .lag_time_max = context_->options.replica_lag_time_max,
                                 .silence = context_->options.silence,
-                                .knows_lossy_elections = true,
                                 .stalls = context_->stalls.get()});
 }
 
@@ -232,7 +231,6 @@ void HostedShard::Update(const ShardTopic& topic, PartitionInfo info, std::vecto
     mutex_.AssertHeld();
     if (leads()) lease_nanos_ = absl::ToInt64Nanoseconds(topic.lease);
     min_isr_ = topic.min_isr;
-    partition_count_ = topic.partition_count;
     for (const NodeId member : info_.isr) {
       if (!info.InIsr(member)) heard_[member].has_left = true;
     }

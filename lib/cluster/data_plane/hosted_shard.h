@@ -92,7 +92,7 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   absl::Status Send(NodeId to, std::string message, absl::Duration timeout, Reply done) override;
   absl::Status ReportLostRecords() override;
   absl::Status Fail(const absl::Status& why) override;
-  [[nodiscard]] int32_t partition_count() const override { return partition_count_; }
+  [[nodiscard]] int32_t partition_count() const override { return topic_->partition_count; }
 
   // ---- broker::IsrSource ----
   void Poll(Polled done) override;
@@ -147,8 +147,6 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   SharedMoment renewed_{Moment::Never()};          // see ExtendLease
   mutable std::atomic<int64_t> promised_until_{0};
   std::atomic<bool> is_released_{false};
-  // Changes only under a controller of release 0.4, which adds partitions without ending the terms.
-  std::atomic<int32_t> partition_count_{topic_->partition_count};
 
   mutable Mutex mutex_;
   PartitionInfo info_ QUORATE_GUARDED_BY(mutex_);

@@ -153,18 +153,6 @@ void Messenger::OnReply(NodeId from, ShardMessage reply) {
   Complete(reply.call, absl::Status(static_cast<absl::StatusCode>(reply.code), reply.payload));
 }
 
-void Messenger::Release(NodeId to, const PartitionId& id, int32_t token, absl::Duration timeout) {
-  const MutexLock lock(mutex_);
-  if (stopped_) return;
-  ++releases_;
-  Enqueue(to, {MessageAbout(kReleaseMessage, id, token), context_->clock->Now() + timeout});
-}
-
-bool Messenger::has_releases() const {
-  const MutexLock lock(mutex_);
-  return releases_ > 0;
-}
-
 void Messenger::Notify(NodeId to, const PartitionId& id, int32_t token, std::string notice) {
   ShardMessage message = MessageAbout(kNoticeMessage, id, token);
   message.payload = std::move(notice);
@@ -183,12 +171,7 @@ void Messenger::Stop() {
 
 void Messenger::Enqueue(NodeId to, Outgoing outgoing) {
   Peer& peer = peers_[to];
-  // A successor waits for a release, so that goes first.
-  if (outgoing.message.kind == kReleaseMessage) {
-    peer.queue.push_front(std::move(outgoing));
-  } else {
-    peer.queue.push_back(std::move(outgoing));
-  }
+  peer.queue.push_back(std::move(outgoing));
   if (!peer.is_busy) ScheduleFlush(to, absl::ZeroDuration());
 }
 
@@ -210,7 +193,6 @@ bool Messenger::IsWanted(const Outgoing& outgoing, Instant now) {
 }
 
 void Messenger::Forget(NodeId to, const Outgoing& outgoing) {
-  if (outgoing.message.kind == kReleaseMessage) --releases_;
   if (outgoing.message.kind == kReplyMessage) peers_[to].reply_bytes -= WeightOf(outgoing.message);
 }
 

@@ -33,8 +33,8 @@ namespace quorate::shards {
 
 using ShardMessage = wire::ShardMessagesRequest::ShardMessage;
 
-// The numbers of both enums are on the wire.
-enum MessageKind : int8_t { kCallMessage = 0, kReplyMessage = 1, kReleaseMessage = 2, kNoticeMessage = 3 };
+// The numbers of both enums are on the wire. The kind 2 is retired.
+enum MessageKind : int8_t { kCallMessage = 0, kReplyMessage = 1, kNoticeMessage = 3 };
 enum Verdict : int32_t { kTaken = 0, kNotYet = 1, kOutdated = 2 };
 
 class Messenger : public std::enable_shared_from_this<Messenger> {
@@ -45,10 +45,6 @@ class Messenger : public std::enable_shared_from_this<Messenger> {
 
   // As Shard::Send.
   absl::Status Call(ShardPtr shard, NodeId to, std::string message, absl::Duration timeout, Shard::Reply done);
-  // Tells `to` that no lease of this leader epoch or an earlier one holds any more.
-  void Release(NodeId to, const PartitionId& id, int32_t token, absl::Duration timeout);
-  [[nodiscard]] bool has_releases() const;
-  // A node of release 0.4 drops it as outdated.
   void Notify(NodeId to, const PartitionId& id, int32_t token, std::string notice);
 
   // Returns the callback with which the application replies, or null if too many calls have no reply yet.
@@ -104,7 +100,6 @@ class Messenger : public std::enable_shared_from_this<Messenger> {
   std::set<std::pair<Instant, int64_t>> deadlines_ QUORATE_GUARDED_BY(mutex_);  // of calls_
   Instant timer_at_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
   int64_t last_call_ QUORATE_GUARDED_BY(mutex_);
-  size_t releases_ QUORATE_GUARDED_BY(mutex_) = 0;        // that haven't arrived
   size_t admitted_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;  // of the peers' calls that have no reply yet
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };

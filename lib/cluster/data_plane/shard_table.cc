@@ -269,11 +269,6 @@ Verdict ShardTable::Take(NodeId from, ShardMessage message) {
   const std::optional<PartitionInfo> info = image_->FindPartition(id.topic, id.partition);
   if (epoch_ == kNoBrokerEpoch || !info.has_value() || info->leader_epoch < message.token) return kNotYet;
   if (is_touched_.contains(id)) Reconcile(id);
-  if (message.kind == kReleaseMessage) {
-    if (info->leader_epoch == message.token) return kNotYet;
-    OnReleased(id, message.token);
-    return kTaken;
-  }
   const bool is_notice = message.kind == kNoticeMessage && from == info->leader;
   if ((message.kind != kCallMessage && !is_notice) || info->leader_epoch > message.token) return kOutdated;
   const auto found = entries_.find(id);
@@ -371,7 +366,7 @@ void ShardTable::AwaitHandOvers(Instant deadline, absl::AnyInvocable<void(absl::
 }
 
 void ShardTable::CheckShutdownWaits() {
-  const bool is_over = touched_.empty() && !messenger_->has_releases() && led_ == 0 &&
+  const bool is_over = touched_.empty() && led_ == 0 &&
                        !image_->state().terms().AwaitsReleaseBy(parts_.options.self, epoch_) &&
                        std::ranges::none_of(entries_, [](const auto& one) { return one.second.claim.has_value(); });
   const Instant now = parts_.clock->Now();
@@ -452,7 +447,7 @@ void ShardTable::Reconcile(const PartitionId& id) {
   if (is_replicated && entry.memory == nullptr) entry.memory = std::make_shared<LogMemory>();
   if (entry.memory != nullptr && known.has_value()) entry.memory->OnMetadata(*known, self, may_lead_);
 
-  UpdateClaim(id, entry, known.has_value() ? &*known : nullptr);
+  UpdateClaim(entry, info);
   if (entry.shard != nullptr && entry.shard->is_current()) UpdateShard(entry, info);
   if (entry.memory != nullptr) UpdateResignation(id, entry, info);
   if (info == nullptr || info->leader != kNoNode) {
@@ -460,8 +455,7 @@ void ShardTable::Reconcile(const PartitionId& id) {
       std::move(read)(entry.resigns ? entry.memory->ReportResignation() : std::nullopt);
   }
   if (!entry.is_calling) TakeStep(id, entry, info);
-  SendReleases(id, entry);
-  const bool is_empty = entry.shard == nullptr && !entry.is_calling && !entry.has_log && entry.former_claims.empty();
+  const bool is_empty = entry.shard == nullptr && !entry.is_calling && !entry.has_log;
   const bool is_over = !is_needed && is_empty && entry.promised_until <= parts_.clock->Now();
   is_over || !known.has_value() ? waits_.End(id) : UpdateWait(id, entry);
   if (is_over) entries_.erase(found);
@@ -478,36 +472,24 @@ void ShardTable::UpdateWait(const PartitionId& id, const Entry& entry) {
   waits_.Note(id, entry.topic->name, parts_.clock->Now() + patience);
 }
 
-// Here `info` is also given if this node is no replica, because it names the successor.
-void ShardTable::UpdateClaim(const PartitionId& id, Entry& entry, const PartitionInfo* info) {
+void ShardTable::UpdateClaim(Entry& entry, const PartitionInfo* info) {
   const bool leads = may_lead_ && info != nullptr && info->leader == parts_.options.self;
   const absl::Duration lease = entry.topic->lease;
   if (entry.claim.has_value() && !(leads && entry.claim->epoch == info->leader_epoch)) {
-    Claim ended = *entry.claim;
     entry.claim.reset();
     --claimed_;
     entry.early.clear();
-    // An epoch that this node has missed may have had an owner, for whom it can't speak.
-    if (info != nullptr && info->leader_epoch == ended.epoch + 1) ended.successor = info->leader;
-    const metadata::TermsSection& terms = image_->state().terms();
-    const metadata::TermRecord* const term = terms.ending().Find(metadata::TermId{id, ended.epoch});
-    const bool tells_successor = !terms.is_in_use() || (term != nullptr && term->inherited);
-    if (tells_successor && ended.successor != kNoNode && lease > absl::ZeroDuration())
-      entry.former_claims.push_back(ended);
   }
   if (!leads || entry.claim.has_value()) return;
   const bool has_predecessor = info->leader_epoch > 0 && lease > absl::ZeroDuration();
   const Instant free_at = has_predecessor ? parts_.clock->Now() + WaitForPredecessor(lease) : Instant();
   entry.claim = Claim{info->leader_epoch, free_at};
   ++claimed_;
-  if (has_predecessor && !image_->state().terms().is_in_use()) TouchAt(free_at, id);
 }
 
 // Whether the entry has a claim, and no earlier owner of its keys can hold a lease.
 bool ShardTable::IsFree(const PartitionId& id, const Entry& entry) const {
-  if (!entry.claim.has_value()) return false;
-  const metadata::TermsSection& terms = image_->state().terms();
-  return terms.is_in_use() ? !terms.Blocks(entry.topic->name, id) : entry.claim->free_at <= parts_.clock->Now();
+  return entry.claim.has_value() && !image_->state().terms().Blocks(entry.topic->name, id);
 }
 
 // The partition may still be in the queue. But image_ lists the term as ending, so no shard of it begins any more.
@@ -661,12 +643,6 @@ bool ShardTable::OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& m
   }
   shard->Supersede();
   shard->EndLease();
-  // The application has never seen the lease, so the successor needn't wait for it.
-  Post([shard](ShardTable& self) {
-    Entry& entry = self.entries_.at(shard->id());
-    if (entry.claim.has_value()) entry.claim->may_release |= entry.claim->epoch == shard->token();
-    for (Claim& claim : entry.former_claims) claim.may_release |= claim.epoch == shard->token();
-  });
   return false;
 }
 
@@ -677,7 +653,6 @@ void ShardTable::BeginShard(const PartitionId& id, Entry& entry, const Partition
   entry.hands_over = false;
   if (shard->leads()) entry.led_term = shard->token();
   ++(shard->leads() ? led_ : followed_);
-  if (entry.claim.has_value()) entry.claim->may_release = false;
   UpdateShard(entry, &info);
   Task begin = [this, shard, memory = entry.memory, was_silent = std::exchange(entry.was_silent, false)] {
     if (!shard->is_current() || (memory != nullptr && !OpenLog(shard, *memory, was_silent))) return;
@@ -730,10 +705,7 @@ void ShardTable::HandOver(const PartitionId& id, Entry& entry) {
     const std::shared_ptr<ShardTable> self = weak.lock();
     if (self == nullptr) return;
     self->Post([shard](ShardTable& table) {
-      const auto found = table.entries_.find(shard->id());
-      if (found == table.entries_.end()) return;
-      for (Claim& claim : found->second.former_claims) claim.may_release |= claim.epoch == shard->token();
-      table.Reconcile(shard->id());
+      if (table.entries_.contains(shard->id())) table.Reconcile(shard->id());
     });
   };
   CallPlane({id, "the data plane's OnHandOver", parts_.drain_max}, entry,
@@ -762,38 +734,6 @@ void ShardTable::EndShard(const PartitionId& id, Entry& entry) {
   };
   CallPlane(
       {id, "the data plane's OnLost"}, entry, [this, shard] { SayLost(shard); }, std::move(forget));
-}
-
-void ShardTable::SendReleases(const PartitionId& id, Entry& entry) {
-  if (entry.former_claims.empty()) return;
-  const Instant now = parts_.clock->Now();
-  std::vector<int32_t> to_self;
-  std::erase_if(entry.former_claims, [&](const Claim& claim) {
-    const bool has_shard = entry.shard != nullptr && entry.shard->token() == claim.epoch;
-    if (has_shard || now < claim.free_at) return false;
-    // Without the application's consent, it may still rely on a promise of HoldsLease.
-    if (!claim.may_release) return true;
-    if (claim.successor == parts_.options.self) {
-      to_self.push_back(claim.epoch);
-    } else {
-      messenger_->Release(claim.successor, id, claim.epoch, entry.topic->lease);
-    }
-    return true;
-  });
-  for (const int32_t epoch : to_self) OnReleased(id, epoch);
-}
-
-// A claim that has ended meanwhile passes the release on to its own successor.
-void ShardTable::OnReleased(const PartitionId& id, int32_t epoch) {
-  const auto found = entries_.find(id);
-  if (found == entries_.end()) return;
-  const auto free = [epoch](Claim& claim) {
-    if (claim.epoch - 1 == epoch) claim.free_at = Instant();
-  };
-  if (std::optional<Claim>& claim = found->second.claim; claim.has_value()) free(*claim);
-  std::ranges::for_each(found->second.former_claims, free);
-  keeper_->Wake();
-  Touch(id);
 }
 
 }  // namespace quorate::shards

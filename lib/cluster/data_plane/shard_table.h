@@ -7,8 +7,7 @@
 // stuck application makes no queue grow.
 //
 // A *claim* is one leader epoch in which the metadata name this node. It is *free* once no earlier owner can hold a
-// lease, which the metadata's ending terms say (term_keeper.h). Below kQuorateVersionClusterMembers it is free after a
-// wait, or when the owner of the epoch before has sent the release of its own claim.
+// lease, which the metadata's ending terms say (term_keeper.h).
 //
 // Thread-safe. All state lives on the table's thread.
 #ifndef QUORATE_CLUSTER_DATA_PLANE_SHARD_TABLE_H_
@@ -106,10 +105,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
  private:
   struct Claim {
     int32_t epoch = 0;
-    Instant free_at;  // this and the rest matter only for terms that the metadata don't list
-    // The application doesn't rely on the claim's lease: it has never had a shard of it, or has released that.
-    bool may_release = true;
-    NodeId successor = kNoNode;  // the leader of the next epoch, once this one is over
+    Instant free_at;  // matters only for an inherited term, whose holder the metadata don't know
   };
   struct Delivery {
     NodeId from;
@@ -119,7 +115,6 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   struct Entry {
     std::shared_ptr<const ShardTopic> topic;
     std::optional<Claim> claim;
-    std::vector<Claim> former_claims;  // whose successors wait for a release
     std::shared_ptr<HostedShard> shard;
     std::shared_ptr<LogMemory> memory;  // of a replicated partition
     std::optional<int32_t> led_term;    // of the last shard that led
@@ -170,7 +165,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
 
   // ---- One partition's steps ----
   void Reconcile(const PartitionId& id);
-  void UpdateClaim(const PartitionId& id, Entry& entry, const PartitionInfo* info);
+  void UpdateClaim(Entry& entry, const PartitionInfo* info);
   void UpdateShard(Entry& entry, const PartitionInfo* info);
   void WatchSilence(Entry& entry);
   void UpdateResignation(const PartitionId& id, Entry& entry, const PartitionInfo* info);
@@ -184,8 +179,6 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   void FailPartition(const PartitionId& id, const absl::Status& why);
   void BeginShard(const PartitionId& id, Entry& entry, const PartitionInfo& info);
   void ReadLog(const PartitionId& id, Entry& entry, const PartitionInfo& info);
-  void SendReleases(const PartitionId& id, Entry& entry);
-  void OnReleased(const PartitionId& id, int32_t epoch);
   void Deliver(const std::shared_ptr<HostedShard>& shard, Delivery delivery);
   // Once `task` has returned or thrown, the table's thread runs `then`, and looks at the partition again.
   void CallPlane(const PlaneCall& call, Entry& entry, Task task, AfterCall then = nullptr);

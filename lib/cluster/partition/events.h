@@ -29,11 +29,7 @@ struct ReplicaOptions {
   int32_t min_insync_replicas = config::TopicDefaults().min_insync_replicas;
   SilenceBounds silence = {};  // bounds on the timeout after which a silent peer is suspected to have failed
   bool compacted = false;      // the topic is compacted, so gaps between batches are normal
-  // An election is "lossy" if it may lose committed records, as an unclean election does. This flag is true if the
-  // controller keeps track of lossy elections, in PartitionInfo::lossy_leader_epoch. If the flag is false, the replica
-  // assumes that every election is lossy.
-  bool knows_lossy_elections = false;
-  bool isolated = false;  // this broker can't reach other brokers or the controller
+  bool isolated = false;       // this broker can't reach other brokers or the controller
   // Counts how often each follower has held up the high watermark. A leader gives a follower with a high count a
   // shorter timeout. The object must outlive the replica. If this is null, no timeout is shortened.
   StallCounts* stalls = nullptr;

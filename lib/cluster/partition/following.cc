@@ -17,7 +17,7 @@ constexpr absl::Duration kBackoff = absl::Seconds(1);  // delays one partition a
 // all batches of an epoch. `response` must have a diverging epoch.
 bool IsExplainedByCompaction(const ReplicaOptions& options, const PartitionInfo& assignment, const LogState& log,
                              const Fetched& response) {
-  if (!options.compacted || MayHaveLostRecords(options, assignment, log.epochs().last_epoch())) return false;
+  if (!options.compacted || MayHaveLostRecords(assignment, log.epochs().last_epoch())) return false;
   // The controller may elect a member of the ISR or the ELR, so such a replica must keep its committed records.
   if (Contains(assignment.isr, options.self) || Contains(assignment.elr, options.self)) return false;
   // Compaction preserves offsets, and removes only committed records. So the leader's next epoch and its high watermark
@@ -27,8 +27,8 @@ bool IsExplainedByCompaction(const ReplicaOptions& options, const PartitionInfo&
 
 }  // namespace
 
-bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assignment, int32_t last_epoch) {
-  return !options.knows_lossy_elections || last_epoch < assignment.lossy_leader_epoch;
+bool MayHaveLostRecords(const PartitionInfo& assignment, int32_t last_epoch) {
+  return last_epoch < assignment.lossy_leader_epoch;
 }
 
 std::optional<FetchPosition> Following::NextFetch(Instant now) const {
@@ -147,7 +147,7 @@ bool Following::CopyAgainIfOutdated(Instant now, const Fetched& response, Effect
 bool Following::MayHideRecords() const {
   const bool is_blank = log_.epochs().last_epoch() < 0 && log_.start() == log_.end();
   return !history_matches_ && is_blank && log_.start() > Offset(0) && !Contains(assignment_.isr, options_.self) &&
-         MayHaveLostRecords(options_, assignment_, -1);
+         MayHaveLostRecords(assignment_, -1);
 }
 
 size_t Following::AppendBatches(Instant now, const Fetched& response, int64_t wall_ms, Effects* out) {
@@ -181,7 +181,7 @@ void Following::TakeLeaderStart(Offset leader_start, Effects* out) {
 
 void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects* out) {
   const bool loses_committed = log_.SkipDamage(std::max(offset, log_.start())) < log_.high_watermark();
-  if (loses_committed && !MayHaveLostRecords(options_, assignment_, log_.epochs().last_epoch())) {
+  if (loses_committed && !MayHaveLostRecords(assignment_, log_.epochs().last_epoch())) {
     if (!std::exchange(refusal_reported_, true)) {
       out->incidents.push_back({Incident::Kind::kTruncationRefused, assignment_.leader, offset});
     }

@@ -29,8 +29,7 @@ namespace quorate::partition {
 
 // Whether an election after `last_epoch` may have lost committed records. `last_epoch` is the last epoch in this
 // replica's log.
-[[nodiscard]] bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assignment,
-                                      int32_t last_epoch);
+[[nodiscard]] bool MayHaveLostRecords(const PartitionInfo& assignment, int32_t last_epoch);
 
 class Following {
  public:

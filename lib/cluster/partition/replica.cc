@@ -383,7 +383,7 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
 bool Replica::LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) const {
   if (!plan.diverging.has_value() || fetch.leader_epoch != assignment().leader_epoch) return false;
   return plan.diverging->end < std::min(fetch.high_watermark, fetch.from) &&
-         !MayHaveLostRecords(options_, assignment(), fetch.last_epoch);
+         !MayHaveLostRecords(assignment(), fetch.last_epoch);
 }
 
 void Replica::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out) {

@@ -56,7 +56,6 @@ class Replica {
   void SetCompacted(bool compacted) { options_.compacted = compacted; }
   void SetIsolated(bool isolated) { options_.isolated = isolated; }
   void SetDiskHangs(bool hangs) { options_.disk_hangs = hangs; }
-  void SetKnowsLossyElections(bool knows) { options_.knows_lossy_elections = knows; }
   void SetRecoveryEpoch(int32_t epoch) { options_.recovery_epoch = epoch; }
   // Reports that the log has failed. A leader resigns. Pending and later requests fail with KAFKA_STORAGE_ERROR until
   // the owner calls OnOpened.

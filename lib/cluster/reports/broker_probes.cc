@@ -61,8 +61,6 @@ void BrokerProbes::ScheduleCheck(Instant now) {
 
 std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& image) const {
   std::vector<const BrokerInfo*> others;
-  // Send no probes if the cluster's quorate.version is too low. The controller may be too old to accept the reports.
-  if (image.quorate_version() < kQuorateVersionElr) return others;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     if (broker.id != parts_.self && broker.active()) others.push_back(image.FindBroker(broker.id));
     return true;

@@ -12,11 +12,10 @@ namespace {
 constexpr absl::Duration kReportTimeout = absl::Seconds(5);
 // A long round isn't repeated at once, because that would slow down the reports for which the controller still waits.
 constexpr absl::Duration kPausePerRequest = absl::Milliseconds(10);
-constexpr int16_t kQuorateVersionPackedReports = 11;
 constexpr size_t kEarlierEpochsMax = 9;
 
 // The controller needs the earlier epochs of an application's replica that has no place. They follow its report as
-// further entries for the same partition, which release 0.4 skips.
+// further entries for the same partition.
 size_t EarlierEpochsToReport(TopicKind kind, const PartitionInfo& partition, NodeId self) {
   const bool is_compared = kind == TopicKind::kReplicated && partition.leader == kNoNode;
   return is_compared && !metadata::HasClaim(partition, self) ? kEarlierEpochsMax : 0;
@@ -145,14 +144,11 @@ bool LogReporter::AwaitsUnfencingLocked(const BrokerInfo& broker) const {
 
 void LogReporter::ReadBatchLocked(const PartitionId& from) {
   batch_.reset();
-  // Stop if the metadata lacks this broker's current registration, or if quorate.version is too low for log reports.
-  // No retry is needed, because a change to the registration or the version triggers a new round of reports.
+  // No retry is needed if the metadata lack this broker's registration, because that begins a new round of reports.
   const BrokerInfo* broker = image_->FindBroker(self_);
-  if (broker == nullptr || broker->epoch != epoch_ || image_->quorate_version() < kQuorateVersionElr) return;
+  if (broker == nullptr || broker->epoch != epoch_) return;
   if (AwaitsUnfencingLocked(*broker)) return;
-  batch_ = std::make_shared<Batch>(
-      Batch{{self_, epoch_}, std::nullopt, 0, image_->quorate_version() >= metadata::kQuorateVersionDoubts});
-  batch_->request.may_pack = image_->quorate_version() >= kQuorateVersionPackedReports;
+  batch_ = std::make_shared<Batch>(Batch{{self_, epoch_}, std::nullopt});
   PartitionInfo partition;
   std::optional<PartitionId> at = watched_.First(from);
   for (size_t taken = 0; at.has_value() && taken < controller::kReportedLogsMax; at = watched_.After(*at), ++taken) {
@@ -186,7 +182,6 @@ void LogReporter::OnLogRead(const BatchPtr& batch, const PartitionId& id, const 
   const MutexLock lock(mutex_);
   if (stopped_) return;
   unread_.erase(id);
-  batch->has_doubts = image_->quorate_version() >= metadata::kQuorateVersionDoubts;  // the level may have risen
   if (reading.has_value()) AddReadingLocked(*batch, id, partition, *reading);
   if (--batch->unread == 0 || batch->was_sent) SendSoonLocked(batch);
   if (!batch->was_sent) return;
@@ -198,7 +193,7 @@ void LogReporter::OnLogRead(const BatchPtr& batch, const PartitionId& id, const 
 
 void LogReporter::AddReadingLocked(Batch& batch, const PartitionId& id, const PartitionInfo& partition,
                                    const LogSource::Reading& reading) {
-  const metadata::LogDoubt doubt = batch.has_doubts ? reading.doubt : metadata::LogDoubt::kNone;
+  const metadata::LogDoubt doubt = reading.doubt;
   const controller::ReplicaLog& log = reading.log;
   if (partition.leader == kNoNode || log.intact_end < log.end || doubt == metadata::LogDoubt::kLost)
     batch.request.partitions.push_back({id, partition.leader_epoch, log, reading.offline, doubt});

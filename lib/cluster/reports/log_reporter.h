@@ -55,10 +55,9 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   struct Batch {
     controller::ReportLogsRequest request;
     std::optional<PartitionId> next;
-    size_t unread = 0;        // logs that the source has yet to describe
-    bool has_doubts = false;  // quorate.version allows them
-    bool is_due = false;      // a Send is posted
-    bool was_sent = false;    // the round has gone on, and `request` gathers the late logs
+    size_t unread = 0;      // logs that the source has yet to describe
+    bool is_due = false;    // a Send is posted
+    bool was_sent = false;  // the round has gone on, and `request` gathers the late logs
   };
   using BatchPtr = std::shared_ptr<Batch>;
 

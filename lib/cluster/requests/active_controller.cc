@@ -232,7 +232,8 @@ void ActiveController::LogLossyElections(absl::Span<const metadata::Record> reco
   size_t count = 0;
   for (const metadata::Record& record : records) {
     const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record);
-    if (change != nullptr && change->lossy_leader_epoch.has_value() && count++ == 0) first = change;
+    if (change != nullptr && change->lossy_leader_epoch.has_value() && change->leader.has_value() && count++ == 0)
+      first = change;
   }
   if (first == nullptr) return;
   Log(LogLevel::kWarning, absl::StrCat("event=lossy_election partitions=", count, " first=",
@@ -368,9 +369,7 @@ void ActiveController::LookAtVersion() {
     version_waits_for_ = response.waits_for;
     return;
   }
-  Carry(std::move(decision->records), decision->number, [this, level = response.level](const absl::Status& carried) {
-    if (carried.ok()) Log(LogLevel::kInfo, absl::StrCat("event=quorate_version_raised level=", level));
-  });
+  Carry(std::move(decision->records), decision->number, [](const absl::Status& /*carried*/) {});
 }
 
 void ActiveController::HaltIfCorrupt(const absl::Status& status) {

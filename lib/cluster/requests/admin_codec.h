@@ -31,7 +31,6 @@ namespace quorate::requests {
 
 std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request);
 absl::StatusOr<controller::CreateTopicsRequest> DecodeCreateTopics(absl::string_view bytes, bool* forwarded);
-bool HasConfigs(const controller::CreateTopicsRequest& request);
 
 std::string EncodeDeleteTopics(const controller::DeleteTopicsRequest& request);
 absl::StatusOr<controller::DeleteTopicsRequest> DecodeDeleteTopics(absl::string_view bytes, bool* forwarded);

@@ -343,8 +343,8 @@ std::string EncodeLogReport(const controller::ReportLogsRequest& request) {
   v1::ReportLogsRequest::Partition* to = nullptr;
   const controller::ReportLogsRequest::Partition* last = nullptr;
   for (const controller::ReportLogsRequest::Partition& partition : request.partitions) {
-    const bool continues = request.may_pack && last != nullptr && last->log == partition.log &&
-                           last->offline == partition.offline && last->doubt == partition.doubt &&
+    const bool continues = last != nullptr && last->log == partition.log && last->offline == partition.offline &&
+                           last->doubt == partition.doubt &&
                            PartitionId{last->id.topic, last->id.partition + 1} == partition.id;
     last = &partition;
     if (continues) {
@@ -473,7 +473,7 @@ void AddBrokerRequests(RequestTable* table) {
       table,
       {kRegisterBroker, &EncodeRegistration, &Unmarked<&DecodeRegistration>, &Alone<&EncodeRegistered>,
        &DecodeRegistered},
-      {.level = 0,
+      {.level = kQuorateVersionMin,
        .needs = kOfABroker,
        .decide = &Controller::RegisterBroker,
        .audit = nullptr,
@@ -482,7 +482,7 @@ void AddBrokerRequests(RequestTable* table) {
   AddProtoRequest<controller::BrokerHeartbeatRequest>(table,
                                                       {kBrokerHeartbeat, &EncodeHeartbeat, &Unmarked<&DecodeHeartbeat>,
                                                        &Alone<&EncodeHeartbeatReply>, &DecodeHeartbeatReply},
-                                                      {.level = 0,
+                                                      {.level = kQuorateVersionMin,
                                                        .needs = kOfABroker,
                                                        .decide = &Controller::Heartbeat,
                                                        .audit = nullptr,
@@ -492,7 +492,7 @@ void AddBrokerRequests(RequestTable* table) {
   AddProtoRequest<controller::AlterPartitionRequest>(table,
                                                      {kAlterPartition, &EncodeIsrChanges, &Unmarked<&DecodeIsrChanges>,
                                                       &Alone<&EncodeIsrOutcomes>, &DecodeIsrOutcomes},
-                                                     {.level = 0,
+                                                     {.level = kQuorateVersionMin,
                                                       .needs = kOfABroker,
                                                       .decide = &Controller::AlterPartition,
                                                       .audit = nullptr,
@@ -503,7 +503,7 @@ void AddBrokerRequests(RequestTable* table) {
       table,
       {kAllocateProducerIds, &EncodeAllocateIds, &Unmarked<&DecodeAllocateIds>, &Alone<&EncodeAllocatedIds>,
        &DecodeAllocatedIds},
-      {.level = 1,
+      {.level = kQuorateVersionMin,
        .needs = kOfABroker,
        .decide = &Controller::AllocateProducerIds,
        .audit = nullptr,
@@ -513,7 +513,7 @@ void AddBrokerRequests(RequestTable* table) {
       table,
       {kAssignWorkerId, &EncodeAssignWorkerId, &Unmarked<&DecodeAssignWorkerId>, &Alone<&EncodeAssignedWorkerId>,
        &DecodeAssignedWorkerId},
-      {.level = kQuorateVersionClusterMembers,
+      {.level = kQuorateVersionMin,
        .needs = kOfABroker,
        .decide = &controller::AssignWorkerId,
        .audit = nullptr,
@@ -522,7 +522,7 @@ void AddBrokerRequests(RequestTable* table) {
   AddProtoRequest<controller::ReportLogsRequest>(
       table,
       {kReportLogs, &EncodeLogReport, &Unmarked<&DecodeLogReport>, &Alone<&EncodeLogsReported>, &DecodeLogsReported},
-      {.level = kQuorateVersionElr,
+      {.level = kQuorateVersionMin,
        .needs = kOfABroker,
        .decide = &Controller::ReportLogs,
        .audit = nullptr,
@@ -532,7 +532,7 @@ void AddBrokerRequests(RequestTable* table) {
   AddProtoRequest<controller::BrokerGoneRequest>(
       table,
       {kBrokerGone, &EncodeBrokerGone, &Unmarked<&DecodeBrokerGone>, &Alone<&EncodeBrokerFenced>, &DecodeBrokerFenced},
-      {.level = 1,
+      {.level = kQuorateVersionMin,
        .needs = kOfABroker,
        .decide = &Controller::BrokerGone,
        .audit = nullptr,

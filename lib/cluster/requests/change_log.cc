@@ -101,6 +101,9 @@ std::vector<DecisionLine> DescribeDecision(const MetadataImage& before, absl::Sp
     } else if (const auto* gone = std::get_if<metadata::UnregisterBrokerRecord>(&record)) {
       lines.push_back(
           {LogLevel::kInfo, absl::StrCat("event=fencing broker=", gone->broker.value(), " state=unregistered")});
+    } else if (const auto* feature = std::get_if<metadata::FeatureLevelRecord>(&record)) {
+      if (feature->name == kQuorateVersionFeature && before.FeatureLevel(kMetadataVersionFeature) > 0)
+        lines.push_back({LogLevel::kInfo, absl::StrCat("event=quorate_version_raised level=", feature->level)});
     } else if (const auto* recovery = std::get_if<metadata::RecoveryRecord>(&record)) {
       lines.push_back(
           {LogLevel::kWarning, absl::StrCat("event=recovery_recorded leader_epoch=", recovery->leader_epoch,

@@ -23,10 +23,6 @@
 
 namespace quorate::requests {
 
-// The level of quorate.version from which the active controller writes the audit lines. A controller of an earlier
-// release doesn't, so below this level the node that serves the client writes them.
-inline constexpr int16_t kQuorateVersionAuditAtCommit = 7;
-
 // One line for each change that an admin request made (RequestRules::audit in request_rules.h).
 using AuditLines = std::vector<std::string>;
 

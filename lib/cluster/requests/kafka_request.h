@@ -6,7 +6,7 @@
 //
 //   AddKafkaRequest<wire::MarkTopicsRequest, wire::MarkTopicsResponse>(
 //       table, {.version = 0},
-//       {.level = 8, .needs = OnCluster(AclOperation::kAlter), .decide = &controller::MarkTopics, .audit = &Marks});
+//       {.level = 13, .needs = OnCluster(AclOperation::kAlter), .decide = &controller::MarkTopics, .audit = &Marks});
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CLUSTER_REQUESTS_KAFKA_REQUEST_H_

@@ -124,7 +124,8 @@ struct Decider {
 
 template <typename Request, typename Response>
 struct RequestRules {
-  // The lowest level of the feature quorate.version at which the cluster accepts the request.
+  // The lowest level of the feature quorate.version at which the cluster accepts the request. That is
+  // kQuorateVersionMin only if release 1.1 knows the request.
   ValueFor<Request, int16_t> level;
   Needs<Request> needs;
   Decider<Request, Response> decide;

@@ -140,17 +140,13 @@ security::Access Service::AccessOf(const CallContext& client, absl::string_view 
   return security::AccessOf(parts_.authorizer.get(), client, NameOfMethod(method));
 }
 
-ControllerReply Service::Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply) {
+ControllerReply Service::Logged(const Row& row, const CallContext& client, ControllerReply reply) {
   if (!parts_.log_sink->Enabled(LogLevel::kInfo)) return reply;
-  const bool logs_changes = Image()->quorate_version() < kQuorateVersionAuditAtCommit;
-  return [&row, sink = parts_.log_sink, logs_changes, request = std::move(request), client,
+  return [&row, sink = parts_.log_sink, client,
           reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
     if (!response.ok() && OutcomeOf(response.status()) == Outcome::kUnknown) {
       WriteAudit(*sink,
                  FinishAuditLines({absl::StrCat("event=change_in_doubt request=", NameOfMethod(row.method))}, client));
-    } else if (logs_changes) {
-      const absl::StatusOr<AnyResponse> value = Value(row, response);
-      if (value.ok()) WriteAudit(*sink, AuditLinesOf(row, request, value->get(), client));
     }
     std::move(reply)(std::move(response));
   };
@@ -159,10 +155,7 @@ ControllerReply Service::Logged(const Row& row, AnyRequest request, const CallCo
 LateAudit Service::Audit(const Row& row, const ControllerCall& call, Done<AnyResponse>* done) {
   // Writing more lines than this would keep the engine's strand for too long.
   constexpr size_t kLinesOnStrandMax = 200;
-  if (!row.is_audited || call.client == nullptr || !parts_.log_sink->Enabled(LogLevel::kInfo) ||
-      Image()->quorate_version() < kQuorateVersionAuditAtCommit) {
-    return nullptr;
-  }
+  if (!row.is_audited || call.client == nullptr || !parts_.log_sink->Enabled(LogLevel::kInfo)) return nullptr;
   *done = [&row, sink = parts_.log_sink, executor = parts_.executor, request = call.request, client = call.client,
            done = std::move(*done)](absl::StatusOr<AnyResponse> response) mutable {
     AuditLines lines = response.ok() ? AuditLinesOf(row, request, response->get(), *client) : AuditLines();
@@ -219,7 +212,7 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
     return;
   }
   if (absl::Status off = row.CheckEnabled(parts_.file); !off.ok()) return std::move(reply)(std::move(off));
-  if (const int16_t level = row.Level(request.get()); level > 0) {
+  if (const int16_t level = row.Level(request.get()); level > kQuorateVersionMin) {
     const absl::string_view name = NameOfMethod(row.method);
     if (absl::Status early = metadata::RequireQuorateVersion(*Image(), level, name); !early.ok()) {
       std::move(reply)(std::move(early));
@@ -237,24 +230,20 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
       AwaitImage(deadline, *std::move(response), std::move(reply));
     };
   }
-  if (!client.forwarded && row.is_audited) reply = Logged(row, request, client, std::move(reply));
+  if (!client.forwarded && row.is_audited) reply = Logged(row, client, std::move(reply));
   ControllerCall call;
   call.method = row.method;
   call.timeout = timeout;
   call.here_or_nowhere = client.forwarded;
   call.mark = !row.flags.of_brokers;
   call.idempotent = row.IsRepeatable(request.get());
-  if (Image()->quorate_version() >= kQuorateVersionStamps) call.cluster = parts_.cluster_id;
+  call.cluster = parts_.cluster_id;
   if (!row.flags.of_brokers) call.client = std::make_shared<const CallContext>(client);
-  call.payload = [this, &row, request, client = call.client] {
-    // The envelope is a prefix that identifies the original client.
-    //   - A node with an authorizer always sends the envelope. Otherwise the controller would run the client's request
-    //     with the permissions of the forwarding node.
-    //   - A node without an authorizer sends it only once the whole cluster supports it, because a controller of an
-    //     earlier release refuses any request with an envelope.
-    const bool wraps =
-        client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
-    return wraps ? EncodeEnvelope(*client) + row.codec->Encode(request.get()) : row.codec->Encode(request.get());
+  call.payload = [&row, request, client = call.client] {
+    // The envelope identifies the original client. Without it, the controller would run the client's request with the
+    // permissions of the forwarding node.
+    return client != nullptr ? EncodeEnvelope(*client) + row.codec->Encode(request.get())
+                             : row.codec->Encode(request.get());
   };
   call.request = std::move(request);
   if (client.waits_for_quota) return SendWithinQuota(std::move(call), std::move(reply));
@@ -446,8 +435,7 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
     std::move(reply)(request.status());
     return;
   }
-  // A node of an earlier release forwards requests without the envelope, so the original client is unknown. Refuse such
-  // a request, because it would run with the forwarding node's rights.
+  // Without the envelope, the original client is unknown, and the request would run with the forwarding node's rights.
   if (forwarded && !client.forwarded && parts_.authorizer != nullptr) {
     return std::move(reply)(
         RefuseForwarded("it doesn't identify the original client; configure the authorizer on the forwarding node"));

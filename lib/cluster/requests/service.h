@@ -109,8 +109,8 @@ class Service final : public Requests {
   [[nodiscard]] security::Access AccessOf(const CallContext& client, absl::string_view method) const;
   static CallContext InProcessClient();
   // Wraps the callback `reply`, so that the node that serves the client logs what the controller may not: a request
-  // with an unknown outcome, and all changes below kQuorateVersionAuditAtCommit.
-  ControllerReply Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply);
+  // with an unknown outcome.
+  ControllerReply Logged(const Row& row, const CallContext& client, ControllerReply reply);
   // Waits until this node has applied the change that `response` reports. Then passes `response` to `reply`.
   void AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply);
   // Serves the request from this node's metadata image.

@@ -24,9 +24,6 @@
 
 namespace quorate::requests {
 
-// The level of quorate.version from which nodes send stamps. Earlier releases would refuse the request.
-inline constexpr int16_t kQuorateVersionStamps = 7;
-
 struct Stamp {
   ClusterId cluster = {};
   NodeId to = kNoNode;

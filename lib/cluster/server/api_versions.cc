@@ -59,8 +59,7 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
   if (const int16_t level = image->FeatureLevel(kUnconfirmedRecoveryFeature); level > 0) {
     response->supported_features.push_back({std::string(kUnconfirmedRecoveryFeature), 1, level});
   }
-  for (const auto& [name, level, since] : metadata::kDerivedFeatures) {
-    if (image->quorate_version() < since) continue;
+  for (const auto& [name, level] : metadata::kDerivedFeatures) {
     response->supported_features.push_back({std::string(name), level, level});
     response->finalized_features.push_back({std::string(name), level, level});
   }

@@ -32,7 +32,6 @@ constexpr int16_t kHeartbeatVersion = 4;
 constexpr int16_t kLeaveGroupVersion = 5;
 constexpr int16_t kProduceVersion = 12;
 constexpr int16_t kOffsetsVersion = 10;
-// The transaction APIs below need level 4 of the quorate.version feature.
 constexpr int16_t kAddPartitionsVersion = 5;
 constexpr int16_t kMarkersVersion = 2;
 constexpr int16_t kTransactionsVersion = 5;

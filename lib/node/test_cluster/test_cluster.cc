@@ -439,12 +439,6 @@ absl::Status Cluster::AwaitService(int id) {
   Node* started = node(id);
   if (started == nullptr) return BadNode(id, "was stopped meanwhile");
   if (absl::Status running = started->WaitUntilBrokerRunning(given_.start_timeout); !running.ok()) return running;
-  // A cluster refuses records until the feature quorate.version reaches level 1, which means that every node can store
-  // records.
-  const auto takes_records = [](const MetadataImage& image) { return image.quorate_version() >= 1; };
-  if (!Watcher::Wait(started, takes_records, given_.start_timeout)) {
-    return TookTooLong("the cluster still doesn't accept records", given_.start_timeout);
-  }
   return Await([&] {
     const std::lock_guard<std::mutex> lock(mutex_);
     Member& member = MemberOf(id);

@@ -99,10 +99,9 @@ absl::StatusOr<size_t> ReplicaImporter::ChooseDisk(const LocalReplica& replica, 
     return std::pair(bytes == 0 ? 0 : disks_[i].bytes, disks_[i].partitions - (has_it ? 1 : 0));
   };
   const uint64_t needed = bytes + node_.options().broker.reserve_bytes;
-  const size_t usable = node_.image().quorate_version() < journal::kQuorateVersionJournal ? 1 : disks_.size();
   std::optional<size_t> best;
   std::string shortages;
-  for (size_t i = 0; i < usable; ++i) {
+  for (size_t i = 0; i < disks_.size(); ++i) {
     const uint64_t free = node_.files()->FreeBytes(disks_[i].path).value_or(needed);
     if (free < needed) {
       absl::StrAppend(&shortages, shortages.empty() ? "" : ", and ", disks_[i].path, " has ", free, " free");

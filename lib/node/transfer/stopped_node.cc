@@ -87,8 +87,6 @@ absl::Status StoppedNode::OpenJournal() {
                   {files_, ThreadExecutorFactory(), SystemClock(), log_sink_});
   if (!records.ok()) return records.status();
   records_ = *std::move(records);
-  // The stored level may be uncommitted, so the journal gets no more than it needs for using all directories.
-  records_.journal->SetQuorateVersion(std::min(image_->quorate_version(), journal::kQuorateVersionJournal));
   return absl::OkStatus();
 }
 

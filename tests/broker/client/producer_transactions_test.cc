@@ -14,9 +14,8 @@ namespace {
 
 class TransactionsCluster : public RecordsCluster {
  public:
-  explicit TransactionsCluster(int nodes, int16_t level = kQuorateVersionMax) : RecordsCluster(nodes) {
-    Configure([level](NodeOptions& options) {
-      options.quorate_version_max = level;
+  explicit TransactionsCluster(int nodes) : RecordsCluster(nodes) {
+    Configure([](NodeOptions& options) {
       options.broker.offsets_topic_partitions = 1;
       options.broker.transaction_log_partitions = 1;
     });
@@ -115,10 +114,8 @@ TEST_CASE("A Producer goes on after its transaction has timed out") {
   CHECK(cluster.Commit(*producer, 1) == absl::OkStatus());
 }
 
-TEST_CASE("Transactions require a high enough quorate.version and a transactional id") {
-  TransactionsCluster cluster(1, kQuorateVersionTransactions - 1);
-  CHECK(KafkaErrorOf(cluster.Begin(*cluster.MakeProducer(1, {.transactional_id = "t"}))) ==
-        kafka_errors::kUnsupportedVersion);
+TEST_CASE("Transactions require a transactional id") {
+  TransactionsCluster cluster(1);
   CHECK(ReasonOf(cluster.Begin(*cluster.MakeProducer(1))) == Reason::kRefused);
 }
 

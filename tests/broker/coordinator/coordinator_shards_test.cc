@@ -92,7 +92,7 @@ class Numbers final : public groups::Coordinator {
 };
 
 struct Groups {
-  OneBroker one{{}, kQuorateVersionMax, [] { return std::make_unique<Numbers>(); }};
+  OneBroker one{{}, [] { return std::make_unique<Numbers>(); }};
   journal::Machine& machine = one.machine;
 
   // Creates __consumer_offsets with replicas on the given brokers. A follower fetches only when the test calls
@@ -209,7 +209,7 @@ TEST_CASE("max.message.bytes of the offsets topic limits what a group stores") {
   Xoshiro random(3);
   groups::Options options;
   options.metadata_bytes_max = 30'000;
-  OneBroker one({}, kQuorateVersionMax, [&] { return groups::Coordinator::Make(options, &random); });
+  OneBroker one({}, [&] { return groups::Coordinator::Make(options, &random); });
   one.CreateTopic(std::string(kGroupsTopic));
   one.CreateTopic("t", 100);
   const auto commit_two_megabytes = [&] {

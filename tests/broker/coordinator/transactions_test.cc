@@ -23,7 +23,7 @@ constexpr int16_t kNewProduce = 12;
 // A broker with the topic "out", and one transactional producer.
 struct TransactionalBroker {
   explicit TransactionalBroker(ReplicasOptions options = {}, partition::Settings settings = {})
-      : one(options, kQuorateVersionMax, [this] { return groups::Coordinator::Make({}, &random); }) {
+      : one(options, [this] { return groups::Coordinator::Make({}, &random); }) {
     one.settings["out"] = settings;
     one.CreateTopic(std::string(kTransactionsTopic));
     one.CreateTopic(std::string(kGroupsTopic));
@@ -364,21 +364,6 @@ TEST_CASE("Deleting a group discards its pending offsets", "[transactions]") {
   CHECK(broker.CommittedOffset(true) == -1);
 }
 
-TEST_CASE("A transactional producer is refused while quorate.version is too low for transactions", "[transactions]") {
-  OneBroker one({}, kQuorateVersionTransactions - 1);
-  const auto response = one.Ask<wire::InitProducerIdResponse>([&](auto done) {
-    one.replicas->InitProducerId(one.context, 4, {"t", 5000}, std::move(done));
-  });
-  CHECK(response->value().error_code == wire::kUnsupportedVersion);
-
-  one.CreateTopic("out");
-  const auto marked = one.Ask<wire::WriteTxnMarkersResponse>([&](auto done) {
-    one.replicas->transactions()->WriteMarkers({{{5, 0, false, {{"out", {0}}}, 0, 0}}}, std::move(done));
-  });
-  one.machine.Run();
-  CHECK(marked->value().markers.at(0).topics.at(0).partitions.at(0).error_code == wire::kUnsupportedVersion);
-}
-
 // A transaction coordinator on another broker, which confirms a transaction only when the test says so.
 class SlowTransactionCoordinator final : public ReplicaChannel {
  public:
@@ -413,7 +398,7 @@ TEST_CASE("A batch that found the write queue full stays refused after its trans
   Xoshiro random{1};
   const std::string first = Sent{.producer = 3, .sequence = 0, .transactional = true}.Build();
   const std::string second = Sent{.producer = 3, .sequence = 1, .transactional = true}.Build();
-  OneBroker broker({}, kQuorateVersionMax, [&random] { return groups::Coordinator::Make({}, &random); });
+  OneBroker broker({}, [&random] { return groups::Coordinator::Make({}, &random); });
   broker.Stop();
   broker.channel = &coordinator;
   broker.machine.options.executors = &disk.emplace(&broker.machine.executor, "quorate-journal");

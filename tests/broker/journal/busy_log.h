@@ -19,7 +19,6 @@ inline constexpr size_t kBusyBytes = 2000;
 struct BusyLog {
   explicit BusyLog(FlushMode flush = FlushMode::kJournal) {
     machine.options.flush = flush;
-    machine.options.quorate_version = kQuorateVersionDirectWrites;
     machine.options.direct_bytes = 1000;
     machine.options.tail_bytes = 0;
   }

@@ -364,14 +364,6 @@ TEST_CASE("Compaction removes aborted records at once, but keeps a marker while 
   CHECK(markers() == std::set<int64_t>{1, 2});
   log.machine.RunFor(absl::Hours(2));
   SECTION("the next compaction removes the abort marker") {}
-  SECTION("the abort marker stays while a replica may lack it") {
-    log.limits.keeps_markers = true;
-    log.Roll();
-    log.Compact();
-    CHECK(markers() == std::set<int64_t>{1, 2});
-    log.limits.keeps_markers = false;
-    log.Append({}, {{kNow, "c", "new"}});
-  }
   SECTION("the abort marker stays until the other replicas have compacted as far as this one") {
     log.limits.compacted_elsewhere = Offset(GENERATE(4, 6));
     log.Roll();
@@ -577,7 +569,6 @@ TEST_CASE("Frequent compaction requests don't postpone the compaction of a busy 
   Compacted log;
   // Direct writes close segments all the time, and not only while the settler visits the partition.
   log.machine.Stop();
-  log.machine.options.quorate_version = kQuorateVersionDirectWrites;
   log.machine.options.direct_bytes = 100;
   REQUIRE(log.machine.Start() == absl::OkStatus());
   log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 5000});

@@ -172,7 +172,6 @@ absl::Status CrashRun::Start() {
   options.journal_retention = absl::Seconds(10);
   if (options_.direct) {
     constexpr uint64_t kThresholds[] = {1, 1, 1, 100, 500, 0};
-    options.quorate_version = kQuorateVersionDirectWrites;
     options.direct_bytes = kThresholds[Below(std::size(kThresholds))];
     options.direct_io = options_.direct_io;
     options.open_files = 24;  // enough for direct writes to three partitions

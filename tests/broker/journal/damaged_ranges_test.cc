@@ -344,10 +344,8 @@ TEST_CASE("Known damage survives a crash even if the catalog couldn't be written
   CHECK(log.Damaged() == (is_replaced ? Ranges() : OneRange(14, 15)));
 }
 
-TEST_CASE("At quorate.version 2, damage is recorded in the catalog but not in the journal", "[journal]") {
+TEST_CASE("Damage is recorded in the journal too", "[journal]") {
   SettledLog log;
-  const int16_t level = GENERATE(as<int16_t>(), 2, 3);
-  log.machine.journal->SetQuorateVersion(level);
   log.Flip(14, 100);
   CHECK(log.Refused() == OneRange(14, 15));
   log.machine.RunFor(absl::Seconds(1));
@@ -357,7 +355,7 @@ TEST_CASE("At quorate.version 2, damage is recorded in the catalog but not in th
     if (!ParseSegmentName(name).has_value()) continue;
     has_frame = has_frame || absl::StrContains(log.machine.files.Contents(JoinPath(kPath, name)), "[14-15] ");
   }
-  CHECK(has_frame == (level == 3));
+  CHECK(has_frame);
   log.Restart();
   CHECK(log.Damaged() == OneRange(14, 15));
 }

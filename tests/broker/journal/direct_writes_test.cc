@@ -43,14 +43,11 @@ TEST_CASE("A busy partition bypasses the journal, and uses it again when its bat
   CHECK(log.HasAllFrom(0));
 }
 
-TEST_CASE("Direct writes need a high enough quorate.version, and can be switched off", "[journal]") {
+TEST_CASE("Direct writes can be switched off", "[journal]") {
   BusyLog log;
   const bool is_off = GENERATE(false, true);
   if (is_off) log.machine.options.direct_bytes = 0;
-  log.machine.options.quorate_version = kQuorateVersionDirectWrites - 1;
   log.Start();
-  for (int i = 0; i < 20; ++i) CHECK_FALSE(log.Append());
-  log.machine.journal->SetQuorateVersion(kQuorateVersionDirectWrites);
   for (int i = 0; i < 20; ++i) log.Append();
   CHECK(log.Append() == !is_off);
 }
@@ -59,10 +56,12 @@ TEST_CASE("A partition with a backlog in the journal catches up over several gro
   BusyLog log(GENERATE(FlushMode::kJournal, FlushMode::kNone));
   log.machine.options.journal_bytes = 64u << 20;
   log.machine.options.segment_bytes = 4u << 20;
-  log.machine.options.quorate_version = kQuorateVersionJournal;
+  const uint64_t direct_bytes = std::exchange(log.machine.options.direct_bytes, 0);
   log.Start();
   for (int i = 0; i < 5; ++i) log.Append(600'000);
-  log.machine.journal->SetQuorateVersion(kQuorateVersionDirectWrites);
+  log.Crash(Survival::kAll);
+  log.machine.options.direct_bytes = direct_bytes;
+  log.Start();
   for (int i = 0; i < 3; ++i) CHECK_FALSE(log.Append(20'000));
   if (GENERATE(false, true)) {
     CHECK(log.Append(20'000));
@@ -391,7 +390,7 @@ TEST_CASE("The settler loses nothing when its direct I/O fails", "[journal]") {
 }
 
 // These bytes come from docs/internals/formats/journal.md. A release that changes them can't read older journals.
-TEST_CASE("An extent keeps the encoding that quorate.version 6 introduced", "[journal]") {
+TEST_CASE("An extent keeps the encoding of release 0.3", "[journal]") {
   const std::string bytes = absl::HexStringToBytes(
       "0300000044332211"
       "0a000000000000000b000000000000004600000000000000"

@@ -95,18 +95,6 @@ TEST_CASE("New partitions go to the emptiest directory, and are found again if t
   CHECK(found == std::vector<int>{0, 2, 4, 5});
 }
 
-TEST_CASE("While a downgrade to release 0.2 is possible, all partitions stay in one directory", "[journal]") {
-  TwoDirectories two;
-  two.machine.options.quorate_version = 2;
-  REQUIRE(two.Start({kPath}) == absl::OkStatus());
-  two.Fill(0, 1);
-  REQUIRE(two.Start({"/more", kPath}) == absl::OkStatus());
-  two.Fill(1, 3);
-  two.machine.journal->SetQuorateVersion(kQuorateVersionJournal);
-  two.Fill(3, 5);
-  CHECK(two.In("/more") == std::vector<int>{3, 4});
-}
-
 TEST_CASE("A directory that fails takes only its own partitions offline", "[journal]") {
   TwoDirectories two;
   Machine& machine = two.machine;

@@ -67,7 +67,7 @@ struct Node {
   }
 
   MetadataImagePtr image = MetadataImage::Empty();
-  std::set<TopicId> used;
+  std::set<TopicId> used = {Topic(1)};
   AffectedPartitions news{kSelf, [this](const TopicId& topic) { return used.contains(topic); }};
 };
 
@@ -103,7 +103,7 @@ TEST_CASE("A node finds all its changed partitions, even if each call checks onl
   }
   SECTION("the image comes without a delta") {
     node.Apply({metadata::TopicRecord{Topic(3), "alone"}, PartitionOn(3, 0, {1})}, true);
-    // Topic 3 isn't in the result, because a partition with a single replica stays closed until a client uses it.
+    // Topic 3 isn't in the result, because a partition stays closed until a client uses it.
     CHECK(node.All(looks) == created);
   }
 }
@@ -139,7 +139,7 @@ TEST_CASE("Partitions with a new leader are returned first, and fencing a broker
 
 TEST_CASE("Unfencing a broker affects an unused partition only if that broker can rejoin the ISR") {
   Node node;
-  node.Apply({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kDormancyLevel}});
+  node.used.clear();
   node.Apply(TwoTopics());
   CHECK(node.All(64).empty());
   metadata::PartitionChangeRecord change;

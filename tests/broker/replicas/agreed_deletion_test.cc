@@ -264,11 +264,10 @@ int64_t CommittedOffset(OneBroker& one) {
 }
 
 TEST_CASE("A broker that starts days ahead keeps records, producers, offsets and transactional ids", "[deletion]") {
-  const int16_t level = GENERATE(int16_t{6}, int16_t{7});
   SecondBroker second;
   second.is_reachable = GENERATE(false, true);
   Xoshiro random(1);
-  OneBroker one({}, level, [&] { return groups::Coordinator::Make({}, &random); });
+  OneBroker one({}, [&] { return groups::Coordinator::Make({}, &random); });
   for (const std::string topic : {"__consumer_offsets", "__transaction_state", "orders"}) {
     one.settings[topic].delete_old = topic == "orders";
     one.CreateTopic(topic);
@@ -290,8 +289,7 @@ TEST_CASE("A broker that starts days ahead keeps records, producers, offsets and
   one.machine.clock.JumpWall(kEightDays);
   one.Start();
   one.ReadNow("orders", 0);
-  check_kept(level == 7);
-  if (level < 7) return;
+  check_kept(true);
   second.is_reachable = true;
   second.broker.machine.clock.JumpWall(kEightDays);
   check_kept(false);
@@ -301,7 +299,7 @@ TEST_CASE("Offsets and transactional ids of a broker that is days behind outlast
   SecondBroker second;
   second.broker.machine.clock.JumpWall(kEightDays);
   Xoshiro random(1);
-  OneBroker one({}, 7, [&] { return groups::Coordinator::Make({}, &random); });
+  OneBroker one({}, [&] { return groups::Coordinator::Make({}, &random); });
   for (const std::string topic : {"__consumer_offsets", "__transaction_state", "orders"}) {
     one.settings[topic].delete_old = false;
     one.CreateTopic(topic);

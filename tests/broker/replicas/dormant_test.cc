@@ -127,12 +127,11 @@ TEST_CASE("K-R6: a restarted broker doesn't lead a dormant partition until its m
   CHECK(leader.Write() == wire::kNotLeaderOrFollower);
 }
 
-TEST_CASE("Replicated partitions are opened at once if the cluster's feature level doesn't support dormancy") {
-  const int16_t level = GENERATE(int16_t{1}, int16_t{2});
-  OneBroker one({}, level);
+TEST_CASE("The followers of a new topic get no log") {
+  OneBroker one;
   one.CreateTopic("orders", 3, {NodeId(2), NodeId(1)});
   one.machine.Run();
-  CHECK(one.machine.journal->Partitions().size() == (level == 1 ? 3 : 0));
+  CHECK(one.machine.journal->Partitions().empty());
 }
 
 }  // namespace

@@ -184,12 +184,12 @@ TEST_CASE("A fault of one directory leaves the replicas in the others their plac
   }
 }
 
-TEST_CASE("A graceful stop clears only settled doubts, and level 6 stores a plain epoch", "[doubts]") {
+TEST_CASE("A graceful stop clears only settled doubts, and the plain epoch of release 0.3 raises none", "[doubts]") {
   using metadata::LogDoubt;
   journal::Machine machine;
   int64_t epoch = 0;
   // Runs broker 1 once, with a partition that has no leader. Returns the doubt with which it started.
-  const auto run = [&](int16_t level, bool is_in_isr, bool is_graceful) {
+  const auto run = [&](bool is_in_isr, bool is_graceful) {
     REQUIRE(machine.Start().ok());
     broker::LogDoubts doubts(NodeId(1), machine.journal.get());
     if (epoch > 0) CHECK(doubts.proven_epoch() == BrokerEpoch(epoch));
@@ -201,7 +201,7 @@ TEST_CASE("A graceful stop clears only settled doubts, and level 6 stores a plai
     if (is_in_isr) partition.isr = partition.replicas;
     const TopicId topic(Uuid(7, 7));
     metadata::ImageBuilder builder(MetadataImage::Empty());
-    REQUIRE(builder.Replay(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), level}).ok());
+    REQUIRE(builder.Replay(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionMax}).ok());
     REQUIRE(builder.Replay(metadata::RegisterBrokerRecord{broker}).ok());
     REQUIRE(builder.Replay(metadata::TopicRecord{topic, "t"}).ok());
     REQUIRE(builder.Replay(metadata::PartitionRecord{{topic, 0}, partition}).ok());
@@ -218,12 +218,15 @@ TEST_CASE("A graceful stop clears only settled doubts, and level 6 stores a plai
     machine.Stop();
     return doubts.worst();
   };
-  run(6, /*is_in_isr=*/true, /*is_graceful=*/false);
-  CHECK(run(7, true, true) == LogDoubt::kNone);
-  CHECK(run(7, true, false) == LogDoubt::kNone);
-  CHECK(run(7, true, true) == LogDoubt::kCrashed);
-  CHECK(run(7, false, true) == LogDoubt::kCrashed);
-  CHECK(run(7, true, true) == LogDoubt::kNone);
+  REQUIRE(machine.Start().ok());
+  machine.journal->SetBrokerEpoch(++epoch, [](const absl::Status&) {});
+  machine.Run();
+  machine.Stop();
+  CHECK(run(/*is_in_isr=*/true, /*is_graceful=*/true) == LogDoubt::kNone);
+  CHECK(run(true, false) == LogDoubt::kNone);
+  CHECK(run(true, true) == LogDoubt::kCrashed);
+  CHECK(run(false, true) == LogDoubt::kCrashed);
+  CHECK(run(true, true) == LogDoubt::kNone);
 }
 
 }  // namespace

@@ -169,15 +169,6 @@ TEST_CASE("a full memory budget evicts the broker's longest idle producer, but n
   }
 }
 
-TEST_CASE("below quorate.version 7, producers have no memory budget", "[producer_state]") {
-  OneBroker broker({.producer_state_bytes = 1}, 6);
-  broker.CreateTopic("orders");
-  for (int round = 0; round < 2; ++round) {
-    for (int id = 0; id < 3; ++id) CHECK(broker.SendNow("orders", BatchOfProducer(id, 0)).base_offset == id);
-    broker.machine.RunFor(absl::Minutes(20));
-  }
-}
-
 TEST_CASE("eviction spares open transactions, and believes only the timestamps of a backlog", "[producer_state]") {
   const auto batch = [](int64_t id) {
     return partition::BatchInfo{.base = Offset(id),
@@ -222,7 +213,7 @@ TEST_CASE("a snapshot above 1 MiB keeps all producers, and isn't rewritten for a
   }
   for (int i = 0; i < 10; ++i) CHECK(broker.SendNow("orders", BatchOfProducer(kCount, i, 200'000)).error_code == 0);
   CHECK(broker.machine.Open(key).value().snapshot_offset == Offset(kCount));
-  CHECK(broker.machine.Open(key).value().snapshot.size() > journal::kProducerSnapshotBytesMax);
+  CHECK(broker.machine.Open(key).value().snapshot.size() > 1U << 20);
   REQUIRE(broker.machine
               .Call([&](auto done) { broker.machine.journal->AdvanceLogStart(key, Offset(kCount), std::move(done)); })
               .ok());
@@ -232,7 +223,7 @@ TEST_CASE("a snapshot above 1 MiB keeps all producers, and isn't rewritten for a
     CHECK(broker.SendNow("orders", BatchOfProducer(id, 0)).base_offset == id);
 }
 
-TEST_CASE("a full table of producers fits into a snapshot", "[producer_state]") {
+TEST_CASE("a full table of producers fits into a snapshot of 1 MiB", "[producer_state]") {
   using partition::Producers;
   constexpr auto kCount = static_cast<int64_t>(Producers::kProducersMax);
   const auto batch = [](int64_t id, int32_t round) {
@@ -247,8 +238,8 @@ TEST_CASE("a full table of producers fits into a snapshot", "[producer_state]") 
     for (int64_t id = 0; id < kCount; ++id)
       table.Observe(batch(id, round), 1'700'000'000'000 + id * 7919 % kCount * 1700);
   }
-  const std::string snapshot = table.Encode(journal::kProducerSnapshotBytesMax);
-  CHECK(snapshot.size() <= journal::kProducerSnapshotBytesMax);
+  const std::string snapshot = table.Encode(1U << 20);
+  CHECK(snapshot.size() <= 1U << 20);
   const absl::StatusOr<Producers> restored = Producers::Decode(snapshot);
   REQUIRE(restored.ok());
   int64_t known = 0;

@@ -107,18 +107,6 @@ TEST_CASE("an error in one partition doesn't prevent writes to the request's oth
   CHECK(response.responses.at(1).partition_responses.at(0).error_code == wire::kUnknownTopicOrPartition);
 }
 
-TEST_CASE("while quorate.version is too low for records, a Produce request is refused with an explanation",
-          "[replicas]") {
-  OneBroker broker({}, 0);
-  broker.CreateTopic("orders");
-  const Part part = broker.SendNow("orders", Sent{}.Build());
-  CHECK(part.error_code == wire::kUnsupportedVersion);
-  REQUIRE(part.error_message.has_value());
-  CHECK(absl::StartsWith(*part.error_message, "Taking records needs level 1 of quorate.version"));
-  broker.Apply({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), 1}});
-  CHECK(broker.SendNow("orders", Sent{}.Build()).base_offset == 0);
-}
-
 TEST_CASE("a Produce request to the wrong broker gets the current leader in its response", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("elsewhere", 1, {NodeId(2)});

@@ -32,7 +32,7 @@ class GuardedCluster : public RecordsCluster {
       options.broker.offsets_topic_partitions = options.broker.transaction_log_partitions = 1;
     });
     StartAll();
-    REQUIRE(Await([this] { return Image(1)->quorate_version() >= kQuorateVersionSecurity; }));
+    REQUIRE(Await([this] { return Image(1)->quorate_version() == kQuorateVersionMax; }));
     for (const char* topic : {"open", "secret"}) REQUIRE(Create(1, topic, 1, 3).ok());
     AwaitImages();
   }

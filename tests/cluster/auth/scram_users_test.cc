@@ -116,13 +116,11 @@ TEST_CASE("Unknown and excluded users get decoys that look like the stored crede
   CHECK((forms == std::set{security::FormOf(users[0].credential), security::FormOf(users[1].credential)}));
 }
 
-TEST_CASE("Startup fails with advice if the stored users are damaged or quorate.version.max is too low") {
+TEST_CASE("Startup fails with advice if the stored users are damaged") {
   NodeCluster cluster(1);
   NodeCluster::Member& member = cluster.At(1);
   CHECK_FALSE(FormatScramUsers(&member.files, member.path, {UserCalled("late")}).ok());
   FormatWithUsers(member, {UserCalled("admin")});
-  member.options.quorate_version_max = 4;
-  CHECK_THAT(std::string(cluster.Start(1).message()), matchers::Contains("raise quorate.version.max"));
   const std::string path = member.path + "/scram-users";
   std::string bytes = storage::ReadFile(&member.files, path, 4096).value_or("");
   bytes.at(GENERATE(0, 9, 30)) ^= 1;

@@ -43,38 +43,13 @@ TEST_CASE("A release counts although the successor has stopped during the drain"
   }));
 }
 
-TEST_CASE("A drain that began beside release 0.4 holds its successor back after the level has risen") {
-  int16_t level = 9;
-  std::promise<Task> kept;
-  Planes planes([&level](NodeOptions& options) { options.quorate_version_max = level; }, {1, 2});
-  const auto upgrade = [&](int node) {
-    level = kQuorateVersionMax;
-    RequireOk(planes->Stop(node));
-    RequireOk(planes->Start(node));
-  };
-  for (const int node : {1, 2}) upgrade(node);
-  RequireOk(planes->CreateTopic({"jobs", -1, -1, {{NodeId(1)}}, Jobs(1, kEndlessLease).configs}));
-  REQUIRE(planes.ComesTo({1, 0, 0}));
-  KeepNextRelease(planes, kept);
-  RequireOk(Move(*planes.Admin(), 0, 2));
-  Task release = kept.get_future().get();
-  CHECK(planes->node(2)->image()->quorate_version() == 9);
-  upgrade(3);
-  REQUIRE(Soon([&] { return planes->node(2)->image()->quorate_version() == kQuorateVersionMax; }));
-  RequireOk(planes->WaitUntilInSync());
-  CHECK(planes.ShardOf(2) == nullptr);
-  std::move(release)();
-  CHECK(planes.ComesTo({0, 1, 0}));
-}
-
 TEST_CASE("After a growth or a re-creation, no shard begins beside an old lease, or with an old token") {
   const bool grows = GENERATE(true, false);
-  const int level = GENERATE(9, int{kQuorateVersionMax});
-  CAPTURE(grows, level);
+  CAPTURE(grows);
   std::atomic<int> begun = 0;
   std::atomic<int> overlaps = 0;
   std::atomic<int> old_tokens = 0;
-  Planes planes([level](NodeOptions& options) { options.quorate_version_max = static_cast<int16_t>(level); });
+  Planes planes;
   RequireOk(planes->CreateTopic({"jobs", -1, -1, {{NodeId(1)}}, Jobs(1, kShortLease).configs}));
   RequireOk(Move(*planes.Admin(), 0, 2));
   ShardPtr old;

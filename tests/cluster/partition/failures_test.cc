@@ -20,10 +20,7 @@ using ChangeKind = LogChange::Kind;
 //   - `lossy_leader_epoch` is the epoch of the last election that may have lost committed records.
 //   - A follower that is checking or repairing its log sends kNoOffset as the `start` of its fetches.
 struct Troubled {
-  Troubled() : replica({.self = NodeId(1)}) {
-    replica.SetKnowsLossyElections(true);
-    info.replicas = {NodeId(1), NodeId(2), NodeId(3)};
-  }
+  Troubled() : replica({.self = NodeId(1)}) { info.replicas = {NodeId(1), NodeId(2), NodeId(3)}; }
 
   void Open(std::vector<OffsetRange> damaged = {}, int64_t start = 0, std::vector<EpochStart> later_epochs = {}) {
     StoredLog log;
@@ -100,12 +97,10 @@ TEST_CASE("a follower keeps committed records that its leader lacks", "[failures
 TEST_CASE("a follower truncates committed records after an election that accepted data loss", "[failures]") {
   Troubled t;
   t.Open({}, 50);
-  SECTION("the metadata records that election") { t.info.lossy_leader_epoch = 4; }
-  SECTION("the controller doesn't track lossy elections") { t.replica.SetKnowsLossyElections(false); }
+  t.info.lossy_leader_epoch = 4;
   t.Assign(2, 5, {2});
   t.Diverge(60);
-  const LogChange cut{
-      .kind = ChangeKind::kTruncate, .offset = Offset(60), .sets_aside = t.info.lossy_leader_epoch >= 0};
+  const LogChange cut{.kind = ChangeKind::kTruncate, .offset = Offset(60), .sets_aside = true};
   CHECK(std::ranges::count(t.effects.log, cut) == 1);
 }
 
@@ -333,7 +328,6 @@ TEST_CASE("a sole ISR member whose log fails repeatedly hands over to an ELR mem
 // Broker 2 as the leader in epoch 7. Its log is a copy of a compacted log, and has no batch of epoch 3.
 struct CompactedLeader {
   explicit CompactedLeader(std::vector<EpochStart> epochs) : replica({.self = NodeId(2)}) {
-    replica.SetKnowsLossyElections(true);
     StoredLog log;
     log.end = log.high_watermark = Offset(150);
     log.epochs = EpochList(std::move(epochs));

@@ -1,7 +1,9 @@
 // Tests how a broker describes its log to the controller, and that records survive when a broker loses its disk.
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "broker/reports/journal_logs.h"
@@ -31,20 +33,20 @@ TEST_CASE("Neighbours with equal logs travel as one entry of a report") {
   request.partitions[30].doubt = metadata::LogDoubt::kTorn;
   request.partitions[40].id.partition = 900;
   request.partitions[50].id.topic = TopicId(Uuid(7, 9));
-  const std::string plain = requests::EncodeLogReport(request);
-  request.may_pack = true;
   const std::string packed = requests::EncodeLogReport(request);
-  CHECK(packed.size() < plain.size() / 10);
-  CHECK((requests::EncodeLogReport(requests::DecodeLogReport(packed).value()) == plain));
+  CHECK(packed.size() < 4 * request.partitions.size());
+  const controller::ReportLogsRequest decoded = requests::DecodeLogReport(packed).value();
+  const auto fields = [](const controller::ReportLogsRequest::Partition& one) {
+    return std::tuple(one.id, one.leader_epoch, one.log, one.offline, one.doubt);
+  };
+  CHECK(std::ranges::equal(decoded.partitions, request.partitions, {}, fields, fields));
   request.partitions.push_back({{TopicId(Uuid(7, 8)), 500}, 0});
   CHECK_FALSE(requests::DecodeLogReport(requests::EncodeLogReport(request)).ok());
 }
 
 TEST_CASE("After a crash of all nodes, more partitions than fit into one report regain leaders and full ISRs") {
   constexpr int32_t kPartitions = 1200;
-  const int16_t level = GENERATE(int16_t{10}, kQuorateVersionMax);
   RecordsCluster cluster(3);
-  cluster.Configure([&](NodeOptions& options) { options.quorate_version_max = level; });
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", kPartitions, 3).ok());
   REQUIRE(cluster.Send(*cluster.MakeProducer(1), {.topic = "orders", .partition = 700, .value = "kept"}).ok());

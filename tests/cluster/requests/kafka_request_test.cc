@@ -87,14 +87,14 @@ CountResponse RefuseCount(const CountRequest& request, const KafkaError& error) 
 RequestTable MakeRequests() {
   RequestTable table;
   AddKafkaRequest<SetRequest, SetResponse>(&table, {.version = 1},
-                                           {.level = kQuorateVersionStamps,
+                                           {.level = kQuorateVersionMax,
                                             .needs = OnCluster(AclOperation::kAlter),
                                             .decide = &Set,
                                             .audit = &AuditSet,
                                             .repeatable = true});
   AddKafkaRequest<CountRequest, CountResponse>(
       &table, {.version = 1, .refuse = &RefuseCount},
-      {.level = kQuorateVersionStamps, .needs = &JudgeCount, .decide = &Count, .audit = nullptr});
+      {.level = kQuorateVersionMax, .needs = &JudgeCount, .decide = &Count, .audit = nullptr});
   return table;
 }
 
@@ -412,12 +412,13 @@ TEST_CASE("Only the allowed items of a Kafka request reach the controller") {
 }
 
 TEST_CASE("A Kafka request isn't forwarded below its level") {
-  TwoNodes nodes(kQuorateVersionStamps - 1);
+  TwoNodes nodes(kQuorateVersionMin);
   CHECK(nodes.Ask<SetResponse>(nodes.follower, Setting("x", 3)).error_code == kafka_errors::kUnsupportedVersion);
   const auto counted = nodes.Ask<CountResponse>(nodes.follower, Counting({"a-1"}));
   REQUIRE(counted.results.size() == 1);
   CHECK(counted.results[0].error_code == kafka_errors::kUnsupportedVersion);
-  CHECK(absl::StartsWith(counted.results[0].error_message.value_or(""), "CreatePartitions needs level 7"));
+  CHECK(absl::StartsWith(counted.results[0].error_message.value_or(""),
+                         absl::StrCat("CreatePartitions needs level ", kQuorateVersionMax)));
   CHECK(nodes.forwarded == 0);
 }
 

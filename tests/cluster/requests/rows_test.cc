@@ -43,12 +43,11 @@ TEST_CASE("admin.proto is frozen") {
 }
 
 TEST_CASE("A request that travels as Kafka's bytes has a level at which every node knows it") {
-  constexpr int16_t kLastLevelWithout = 7;  // some nodes at this level serve no such request
   std::set<std::string> wrong;
   for (const auto& row : RequestTable::OfNode().rows()) {
     if (row->kafka == nullptr) continue;
     const int16_t level = row->Level(row->kafka->NewRequest().get());
-    if (level <= kLastLevelWithout || level > kQuorateVersionMax) wrong.insert(row->method);
+    if (level < kQuorateVersionMin || level > kQuorateVersionMax) wrong.insert(row->method);
     if (!wire::ApiOf(row->kafka->key()).Serves(row->kafka->version())) wrong.insert(row->method);
   }
   CHECK(wrong == std::set<std::string>());

@@ -118,7 +118,6 @@ struct Site {
       if (id == fails_at) counter.reset();
       return counter;
     };
-    options.configure = [this](NodeOptions& own) { own.quorate_version_max = level; };
     if (id > controllers)
       options.topics = {{.name = "t", .partitions = partitions, .replicas = replicas, .state_machines = make}};
     return options;
@@ -183,7 +182,6 @@ struct Site {
   int32_t partitions = 1;
   int16_t replicas = 1;
   bool keeps_databases = false;
-  int16_t level = kQuorateVersionMax;
   std::atomic<int> fails_at = 0;  // this instance opens no replica
   mutable std::atomic<bool> hangs = false;
   mutable CopyFaults faults;
@@ -445,11 +443,10 @@ TEST_CASE("A founder that has missed the founding completes a majority (M-204)",
 }
 
 TEST_CASE("An older copy of a founder's disk completes no majority (M-204)", "[shard_recovery]") {
-  enum class Copy : uint8_t { kBeforeTopic, kBeforeUpgrade, kWithEmptyReplica };
-  const Copy copy = GENERATE(Copy::kBeforeTopic, Copy::kBeforeUpgrade, Copy::kWithEmptyReplica);
+  enum class Copy : uint8_t { kBeforeTopic, kWithEmptyReplica };
+  const Copy copy = GENERATE(Copy::kBeforeTopic, Copy::kWithEmptyReplica);
   Site site;
   site.replicas = 3;
-  if (copy == Copy::kBeforeUpgrade) site.level = kQuorateVersionRaftTopics;
   site.Join({1, 2});
   site.Stop(2);
   if (copy != Copy::kWithEmptyReplica) site.Save(2);
@@ -471,7 +468,6 @@ TEST_CASE("An older copy of a founder's disk completes no majority (M-204)", "[s
   }));
   site.running.erase(3);
   CHECK(site.Count(4) == "1");
-  site.level = kQuorateVersionMax;
   site.running.clear();
   site.PutBack(2);
   site.Join({1, 2, 3});

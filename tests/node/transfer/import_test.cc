@@ -42,9 +42,7 @@ auto Says(const std::string& text) { return matchers::Contains(text); }
 // Each node's disk also holds /kafka, the log directory of the Kafka broker that the node replaces.
 class MovingCluster : public RecordsCluster {
  public:
-  explicit MovingCluster(int nodes, bool has_second_disk = false, int16_t level = kQuorateVersionMax)
-      : RecordsCluster(nodes), nodes_(nodes) {
-    Configure([&](NodeOptions& options) { options.quorate_version_max = level; });
+  explicit MovingCluster(int nodes, bool has_second_disk = false) : RecordsCluster(nodes), nodes_(nodes) {
     if (has_second_disk) {
       DirectoryIdentity identity = At(1).identity;
       identity.directory_id = identity.initial_voters->front().key.directory = DirectoryId(Uuid(9, 900));
@@ -52,7 +50,7 @@ class MovingCluster : public RecordsCluster {
       At(1).options.log_dirs.emplace_back("/second");
     }
     StartAll();
-    REQUIRE(Await([&] { return Image(1)->quorate_version() == level; }));
+    REQUIRE(Await([&] { return Image(1)->quorate_version() == kQuorateVersionMax; }));
     for (int id = 1; id <= nodes; ++id) Put(id, "log-start-offset-checkpoint", "0\n0\n");
   }
 
@@ -322,9 +320,7 @@ TEST_CASE("An import of log directories reports every partition that it leaves o
   for (const int index : {1, 2, 3}) CHECK(AwaitsImport(*cluster.Partition(1, "orders", index)));
 }
 
-TEST_CASE("A topic for an import needs quorate.version 7 and a valid epoch", "[import]") {
-  MovingCluster held(1, false, 6);
-  CHECK_THAT(held.TryCreate(held.Waiting("orders")).ToString(), Says("needs level 7"));
+TEST_CASE("A topic for an import needs a valid epoch", "[import]") {
   MovingCluster cluster(1);
   for (const char* epoch : {"", "0", "x", "2147483647"})
     CHECK_THAT(cluster.TryCreate(cluster.Waiting("orders", 1, epoch)).ToString(), Says("from 1 to"));

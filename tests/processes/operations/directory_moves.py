@@ -102,21 +102,7 @@ def forget_metadata_directories(nodes: Nodes) -> None:
     require(not nodes.any_log_has("event=stray"), "a partition was set aside")
 
 
-def check_level_without_moves() -> None:
-    """A file that leaves each replica in its directory works below the level of moves, as a rollback file must."""
-    with three_nodes(sys.argv[1], {"quorate.version.max": 8}) as nodes:
-        nodes.format(*IDS)
-        nodes.start(*IDS)
-        nodes.wait_until_healthy()
-        nodes.create_topic("orders", 1)
-        wait_until("the replicas exist", lambda: all(replicas_in(nodes, node, nodes.data(node)) for node in IDS))
-        nodes.tool(*write_plan(nodes, "orders", {node: nodes.data(node) for node in IDS}), "--execute")
-        elsewhere = write_plan(nodes, "orders", {node: old_disk(nodes, node) for node in IDS})
-        require("Failed to alter dir" in refusal(nodes, *elsewhere, "--execute"), "a move is accepted")
-
-
 def main() -> None:
-    check_level_without_moves()
     with three_nodes(sys.argv[1], {}) as nodes:
         for node in IDS:
             nodes.settings[node]["log.dirs"] = f"{nodes.data(node)},{old_disk(nodes, node)}"

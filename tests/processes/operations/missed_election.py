@@ -7,11 +7,9 @@ marked one. `make` needs the program of 0.2. It archives three nodes twice: all 
 """
 
 import itertools
-import re
 import sys
 import tarfile
 from concurrent.futures import ProcessPoolExecutor
-from contextlib import suppress
 from pathlib import Path
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
@@ -21,9 +19,8 @@ from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 ARCHIVE = Path(__file__).resolve().parents[2] / "release/0.2/missed_election.tar.xz"
 SETTINGS: dict[str, object] = {"log.retention.ms": -1, "broker.heartbeat.interval.ms": 200,
                                "broker.session.timeout.ms": 3000, "offsets.topic.num.partitions": 1,
-                               "offsets.topic.replication.factor": 1}  # or that topic would hold the level too
+                               "offsets.topic.replication.factor": 1}
 LOSER, WINNER, BYSTANDER = IDS
-MARKED_FROM = 3  # quorate.version
 ENDINGS = {"stopped": Nodes.stop, "killed": Nodes.kill}
 SHARED, LOST, KEPT, NEW = ([f"{name}-{number}" for number in range(count)]
                            for name, count in (("shared", 10), ("lost", 10), ("kept", 15), ("new", 5)))
@@ -93,30 +90,17 @@ def make(ending: str, archive: tarfile.TarFile) -> None:
             archive.add(nodes.data(node), f"{ending}/{nodes.data(node).relative_to(nodes.folder)}")
 
 
-def await_verdict(nodes: Nodes) -> None:
-    """Waits until the controller has passed the level of marked elections, or holds the level for the replica."""
-    def has_decided() -> bool:
-        if nodes.leader() != BYSTANDER:  # the only controller that has met both others
-            with suppress(SystemExit):
-                nodes.tool("metadata-quorum", "transfer-leadership", "--to", BYSTANDER)
-        logs = "".join(map(nodes.log, IDS))
-        levels = re.findall(r"event=quorate_version_raised level=(\d+)", logs)
-        return any(int(level) >= MARKED_FROM for level in levels) or "has replicas that aren't in sync" in logs
-
-    wait_until("the controller decides on the level", has_decided, 30)
-
-
 def check(ending: str, away: int) -> None:
-    """The replicas first run in turns. If they started together, the loser would cut its log before the level rises."""
+    """The replicas first run in turns, so that the level rises while one of them is away."""
     with three_nodes(sys.argv[2], SETTINGS) as nodes:
         with tarfile.open(ARCHIVE) as archive:
             archive.extractall(nodes.folder, [entry for entry in archive if entry.name.startswith(ending)])
         for disk in (nodes.folder / ending).iterdir():
             disk.rename(nodes.folder / disk.name)
         await_start(nodes, away, BYSTANDER)
+        require(nodes.any_log_has("event=quorate_version_raised level=12"), "a broker serves below level 12")
         nodes.stop(away)
         await_start(nodes, WINNER if away == LOSER else LOSER)
-        await_verdict(nodes)
         await_start(nodes, away)
         await_partition(nodes, WINNER, LOSER, WINNER)
         await_newest_version(nodes)

@@ -159,8 +159,6 @@ void Fleet::ChangeTopic(EventKind kind, int host, Random& random) {
   if (kind == EventKind::kRaiseLease) return admin_.Configure(name, {{std::string(kLeaseKey), "7000"}});
   if (kind == EventKind::kGrowTopic) return admin_.Grow(name, topic->partition_count + Pick(random, {1, 1, 3}));
   if (kind == EventKind::kRecreateTopic) {
-    // Only the newest level remembers a deleted topic's leases.
-    if (image().quorate_version() < kQuorateVersionClusterMembers) return;
     admin_.DeleteTopic(name);
     return CreateTopic(DrawWorkerTopic(name, random));
   }

@@ -248,7 +248,7 @@ Plan DrawWorkersPlan(uint64_t seed) {
   for (int left = Pick(random, {0, 1, 1, 2, 3}); left > 0; --left)
     insert(Pick(random, {kThrow, kHang, kResign, kCrashLoop}));
   if (!plan.has_kafka_clients && random.Below(4) == 0) {
-    plan.options.quorate_version_max = kQuorateVersionClusterMembers - 1;
+    plan.options.quorate_version_max = kQuorateVersionMin;
     insert(kUpgrade);
   }
   for (Event& event : plan.events) event.after = PickMillis(random, {0, 5, 50, 300, 300, 1000, 1000, 4000});

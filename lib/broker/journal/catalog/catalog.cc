@@ -175,7 +175,7 @@ bool Catalog::Replay(const FrameHeader& frame, absl::string_view body) {
       return true;
     }
     case FrameKind::kProducerSnapshot: {
-      if (body.size() < kSnapshotHeadBytes || body.size() > kSnapshotHeadBytes + kLargeProducerSnapshotBytesMax)
+      if (body.size() < kSnapshotHeadBytes || body.size() > kSnapshotHeadBytes + kProducerSnapshotBytesMax)
         return false;
       ApplySnapshot(frame, Offset(ReadLittleEndian<int64_t>(body.data())),
                     static_cast<uint32_t>(body.size() - kSnapshotHeadBytes));

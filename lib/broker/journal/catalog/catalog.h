@@ -115,9 +115,7 @@ class SharedCatalog {
 
 // The body of a producer-snapshot frame is an 8-byte offset, followed by the snapshot.
 inline constexpr size_t kSnapshotHeadBytes = 8;
-inline constexpr size_t kProducerSnapshotBytesMax = 1u << 20;
-// The limit from quorate.version 7 on. Release 0.3 refuses a journal with a snapshot above the former limit.
-inline constexpr size_t kLargeProducerSnapshotBytesMax = 64u << 20;
+inline constexpr size_t kProducerSnapshotBytesMax = 64u << 20;
 std::string EncodeWatermarks(const std::vector<Watermark>& watermarks);
 
 // Returns nullopt if a batch is incomplete, or if the offsets don't increase from batch to batch.

@@ -33,8 +33,8 @@ struct Change {
                            // If the new segment repairs corruption, two fields are reused: segment_base is the first
                            // repaired offset, and segment_bytes is the number of repaired offsets.
     kImport = 9,           // segments; start; offset: the log end; epoch: the epoch of all batches.
-                           // From quorate.version 7 on, `epochs` may replace `epoch`. segment_bytes is then their
-                           // number, and segment_base is the high watermark.
+                           // `epochs` may replace `epoch`. segment_bytes is then their number, and
+                           // segment_base is the high watermark.
     kDamage = 10,          // damage: the log's corrupt offset ranges. Only recovery applies this type.
     kPurge = 11,           // offset: the new minimum of PartitionLog::purged_to
   };

@@ -308,7 +308,7 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const bool holds_end = job_.has_last_segment && Offset(header.next_offset()) == job_.end;
   const bool keep = holds_border || holds_end || survey_.IsLastOfProducer(header);
   if (header.is_control()) {
-    if (open_data_.erase(header.producer_id) > 0 || job_.limits.keeps_markers) return BatchFate::kAsItIs;
+    if (open_data_.erase(header.producer_id) > 0) return BatchFate::kAsItIs;
     return note_purge(CleanMarker(batch, keep, times, changed));
   }
   const bool aborted = survey_.IsAborted(header);

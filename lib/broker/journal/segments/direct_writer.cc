@@ -76,7 +76,6 @@ DirectWriter::DirectWriter(const JournalOptions& options, SharedCatalog* catalog
     : options_(options),
       catalog_(catalog),
       reader_(reader),
-      quorate_version_(options.quorate_version),
       may_use_direct_io_(options.direct_io && options.flush == FlushMode::kJournal) {
   while (options.direct_bytes > 0 && sync_executors_.size() < kSyncThreads) {
     sync_executors_.push_back(options.executors->MakeSerial("quorate-sync"));

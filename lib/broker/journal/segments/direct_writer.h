@@ -77,11 +77,10 @@ class DirectWriter {
 
   // The arguments must outlive this object.
   DirectWriter(const JournalOptions& options, SharedCatalog* catalog, LogReader* reader);
-  void Attach(Settler* settler) { settler_ = settler; }                // call this before the first write
-  void SetQuorateVersion(int16_t level) { quorate_version_ = level; }  // any thread may call this
+  void Attach(Settler* settler) { settler_ = settler; }  // call this before the first write
 
   [[nodiscard]] bool is_enabled() const {  // any thread may call this
-    return options_.direct_bytes > 0 && quorate_version_ >= kQuorateVersionDirectWrites;
+    return options_.direct_bytes > 0;
   }
   [[nodiscard]] bool has_streams() const { return !streams_.empty(); }
   [[nodiscard]] bool Has(const PartitionKey& key) const { return streams_.contains(key); }
@@ -160,7 +159,6 @@ class DirectWriter {
   SharedCatalog* const catalog_;
   LogReader* const reader_;
   Settler* settler_ = nullptr;
-  std::atomic<int16_t> quorate_version_;
 
   std::vector<std::unique_ptr<Executor>> sync_executors_;
   bool may_use_direct_io_;

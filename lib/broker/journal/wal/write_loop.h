@@ -76,7 +76,6 @@ class WriteLoop {
 
   // The methods in this block are thread-safe.
   void OnAppended(uint64_t bytes);
-  void SetQuorateVersion(int16_t level) { direct_.SetQuorateVersion(level); }
   // Stops all direct writes, and then runs `next`. Don't use this method once the journal has begun to shut down.
   void StopDirectWrites(Task next);
   [[nodiscard]] bool may_write_directly() const { return direct_.is_enabled(); }

@@ -206,10 +206,9 @@ void WriteQueue::SaveProducerSnapshot(PartitionKey key, Offset offset, std::stri
   SnapshotCall call{key, offset, std::move(snapshot), std::move(done), failure_};
   const Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartitionError(key);
-  if (call.refusal.ok() && call.snapshot.size() > kLargeProducerSnapshotBytesMax) {
-    call.refusal =
-        MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                  absl::StrCat("a producer snapshot must not exceed ", kLargeProducerSnapshotBytesMax, " bytes"));
+  if (call.refusal.ok() && call.snapshot.size() > kProducerSnapshotBytesMax) {
+    call.refusal = MakeError(Reason::kTooLarge, Outcome::kNotApplied,
+                             absl::StrCat("a producer snapshot must not exceed ", kProducerSnapshotBytesMax, " bytes"));
   }
   if (call.refusal.ok() && (offset.value() < 0 || offset > partition->end)) {
     call.refusal = InvalidError(absl::StrCat("the producer snapshot's offset ", offset.value(), " is outside the log"));

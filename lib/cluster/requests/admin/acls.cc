@@ -130,7 +130,7 @@ void AuditDeleteAcls(const controller::DeleteAclsRequest& /*request*/, const con
 void AddAcls(RequestTable* table) {
   AddProtoRequest<controller::CreateAclsRequest>(
       table, {kCreateAcls, &EncodeCreateAcls, &DecodeCreateAcls, &Alone<&EncodeAclsCreated>, &DecodeAclsCreated},
-      {.level = kQuorateVersionSecurity,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kAlter),
        .decide = &controller::Controller::CreateAcls,
        .audit = &AuditCreateAcls,
@@ -139,7 +139,7 @@ void AddAcls(RequestTable* table) {
   // DeleteAcls isn't retried, because a retry wouldn't report the ACLs that the first attempt deleted.
   AddProtoRequest<controller::DeleteAclsRequest>(
       table, {kDeleteAcls, &EncodeDeleteAcls, &DecodeDeleteAcls, &Alone<&EncodeAclsDeleted>, &DecodeAclsDeleted},
-      {.level = kQuorateVersionSecurity,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kAlter),
        .decide = &controller::Controller::DeleteAcls,
        .audit = &AuditDeleteAcls,

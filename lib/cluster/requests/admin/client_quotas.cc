@@ -96,7 +96,7 @@ void AddClientQuotas(RequestTable* table) {
       table,
       {kAlterClientQuotas, &EncodeAlterClientQuotas, &DecodeAlterClientQuotas, &Alone<&EncodeQuotasAltered>,
        &DecodeQuotasAltered},
-      {.level = kQuorateVersionSecurity,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kAlterConfigs),
        .decide = &controller::Controller::AlterClientQuotas,
        .audit = &AuditClientQuotas,

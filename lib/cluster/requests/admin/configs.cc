@@ -285,14 +285,18 @@ void AddConfigs(RequestTable* table) {
   AddProtoRequest<controller::AlterConfigsRequest>(
       table,
       {kAlterConfigs, &EncodeAlterConfigs, &DecodeAlterConfigs, &Alone<&EncodeConfigOutcomes>, &DecodeConfigOutcomes},
-      {.level = 1,
+      {.level = kQuorateVersionMin,
        .needs = &JudgeAlterConfigs,
        .decide = &controller::Controller::AlterConfigs,
        .audit = &AuditAlterConfigs,
        .repeatable = &OnlySetsAndDeletes});
   AddProtoRequest<DescribeConfigsRequest>(
       table, {kDescribeConfigs, &EncodeDescribeConfigs, &DecodeDescribeConfigs, &Alone<&EncodeConfigs>, &DecodeConfigs},
-      {.level = 0, .needs = &JudgeDescribeConfigs, .decide = &ConfigsOfThisNode, .audit = nullptr, .repeatable = true});
+      {.level = kQuorateVersionMin,
+       .needs = &JudgeDescribeConfigs,
+       .decide = &ConfigsOfThisNode,
+       .audit = nullptr,
+       .repeatable = true});
 }
 
 }  // namespace quorate::requests

@@ -110,7 +110,7 @@ void AddCreatePartitions(RequestTable* table) {
       table,
       {kCreatePartitions, &EncodeCreatePartitions, &DecodeCreatePartitions, &Alone<&EncodePartitionsCreated>,
        &DecodePartitionsCreated},
-      {.level = 1,
+      {.level = kQuorateVersionMin,
        .needs = &JudgeCreatePartitions,
        .decide = &controller::Controller::CreatePartitions,
        .audit = &AuditCreatePartitions,

@@ -20,11 +20,6 @@
 
 namespace quorate::requests {
 
-bool HasConfigs(const controller::CreateTopicsRequest& request) {
-  return std::any_of(request.topics.begin(), request.topics.end(),
-                     [](const auto& topic) { return !topic.configs.empty(); });
-}
-
 std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request) {
   v1::CreateTopicsRequest out;
   out.set_validate_only(request.validate_only);
@@ -125,8 +120,6 @@ absl::StatusOr<controller::CreateTopicsResponse> DecodeCreated(absl::string_view
 
 namespace {
 
-int16_t LevelOfCreateTopics(const controller::CreateTopicsRequest& request) { return HasConfigs(request) ? 1 : 0; }
-
 Verdict JudgeCreateTopics(const RuleInput& p, const controller::CreateTopicsRequest& request) {
   using Response = controller::CreateTopicsResponse;
   if (p.access.Allows(AclOperation::kCreate, security::Resource::Cluster())) return {};
@@ -166,7 +159,7 @@ double PartitionsOfNewTopics(const controller::CreateTopicsRequest& request,
 void AddCreateTopics(RequestTable* table) {
   AddProtoRequest<controller::CreateTopicsRequest>(
       table, {kCreateTopics, &EncodeCreateTopics, &DecodeCreateTopics, &EncodeCreated, &DecodeCreated},
-      {.level = &LevelOfCreateTopics,
+      {.level = kQuorateVersionMin,
        .needs = &JudgeCreateTopics,
        .decide = &controller::Controller::CreateTopics,
        .audit = &AuditCreateTopics,

@@ -95,8 +95,6 @@ absl::StatusOr<controller::DeleteTopicsResponse> DecodeDeleted(absl::string_view
 
 namespace {
 
-int16_t LevelOfDeleteTopics(const controller::DeleteTopicsRequest& request) { return HasIds(request) ? 1 : 0; }
-
 std::optional<TopicInfo> FindToDelete(const MetadataImage& image, const controller::DeleteTopicsRequest::Topic& topic) {
   return topic.id.has_value() ? image.FindTopic(*topic.id) : image.FindTopic(topic.name.value_or(""));
 }
@@ -159,7 +157,7 @@ absl::Status CheckDeletionEnabled(const config::Values& file) {
 void AddDeleteTopics(RequestTable* table) {
   AddProtoRequest<controller::DeleteTopicsRequest>(
       table, {kDeleteTopics, &EncodeDeleteTopics, &DecodeDeleteTopics, &EncodeDeleted, &DecodeDeleted},
-      {.level = &LevelOfDeleteTopics,
+      {.level = kQuorateVersionMin,
        .needs = &JudgeDeleteTopics,
        .decide = &controller::Controller::DeleteTopics,
        .audit = &AuditDeleteTopics,

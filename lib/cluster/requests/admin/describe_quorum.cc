@@ -217,7 +217,7 @@ void DescribeAsLeader(quorum::Engine& engine, const DescribeQuorumRequest& /*req
 void AddDescribeQuorum(RequestTable* table) {
   AddProtoRequest<DescribeQuorumRequest>(
       table, {kDescribeQuorum, &EncodeDescribeQuorum, &DecodeDescribeQuorum, &Alone<&EncodeQuorum>, &DecodeQuorum},
-      {.level = 0,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kDescribe),
        .decide = &DescribeAsLeader,
        .audit = nullptr,

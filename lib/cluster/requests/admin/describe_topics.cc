@@ -145,7 +145,7 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
                          const std::shared_ptr<const TopicFilter>& with_configs) {
   v1::DescribeTopicsResponse out;
   out.set_stale(stale);
-  out.set_has_elr(call.with_elr && image.quorate_version() >= kQuorateVersionElr);
+  out.set_has_elr(call.with_elr);
   size_t partitions = 0;
   // A topic is never split between pages. A page has at least one topic, so that the client makes progress.
   const auto has_room = [&](const TopicInfo& topic) {

@@ -85,7 +85,7 @@ void AuditElectLeaders(const controller::ElectLeadersRequest& request, const con
 void AddElectLeaders(RequestTable* table) {
   AddProtoRequest<controller::ElectLeadersRequest>(
       table, {kElectLeaders, &EncodeElectLeaders, &DecodeElectLeaders, &Alone<&EncodeElected>, &DecodeElected},
-      {.level = 1,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kAlter),
        .decide = &controller::Controller::ElectLeaders,
        .audit = &AuditElectLeaders});

@@ -68,7 +68,7 @@ void AddFeatures(RequestTable* table) {
   AddProtoRequest<controller::UpdateFeaturesRequest>(table,
                                                      {kUpdateFeatures, &EncodeUpdateFeatures, &DecodeUpdateFeatures,
                                                       &Alone<&EncodeFeaturesUpdated>, &DecodeFeaturesUpdated},
-                                                     {.level = 1,
+                                                     {.level = kQuorateVersionMin,
                                                       .needs = OnCluster(AclOperation::kAlter),
                                                       .decide = &controller::Controller::UpdateFeatures,
                                                       .audit = &AuditFeatures,

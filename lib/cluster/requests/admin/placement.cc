@@ -17,14 +17,14 @@ void AuditRebalance(const wire::RebalanceOwnersRequest& request, const wire::Reb
 void AddPlacement(RequestTable* table) {
   AddKafkaRequest<wire::DescribePlacementRequest, wire::DescribePlacementResponse>(
       table, {.version = 0},
-      {.level = kQuorateVersionClusterMembers,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kDescribe),
        .decide = &controller::Controller::DescribePlacement,
        .audit = nullptr,
        .repeatable = true});
   AddKafkaRequest<wire::RebalanceOwnersRequest, wire::RebalanceOwnersResponse>(
       table, {.version = 0},
-      {.level = kQuorateVersionClusterMembers,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kAlter),
        .decide = &controller::RebalanceOwners,
        .audit = &AuditRebalance,

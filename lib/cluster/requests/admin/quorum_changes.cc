@@ -179,7 +179,7 @@ bool NamesSuccessor(const TransferLeadershipRequest& request) { return request.t
 void AddQuorumChanges(RequestTable* table) {
   AddProtoRequest<AddControllerRequest>(
       table, {kAddController, &EncodeAddController, &DecodeAddController, &Alone<&EncodeNothing>, &DecodeNothing},
-      {.level = 0,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kAlter),
        .decide = &AddAsLeader,
        .audit = &AuditAddController,
@@ -187,7 +187,7 @@ void AddQuorumChanges(RequestTable* table) {
   AddProtoRequest<RemoveControllerRequest>(
       table,
       {kRemoveController, &EncodeRemoveController, &DecodeRemoveController, &Alone<&EncodeNothing>, &DecodeNothing},
-      {.level = 0,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kAlter),
        .decide = &RemoveAsLeader,
        .audit = &AuditRemoveController,
@@ -195,7 +195,7 @@ void AddQuorumChanges(RequestTable* table) {
   AddProtoRequest<TransferLeadershipRequest>(table,
                                              {kTransferLeadership, &EncodeTransferLeadership, &DecodeTransferLeadership,
                                               &Alone<&EncodeNothing>, &DecodeNothing},
-                                             {.level = 0,
+                                             {.level = kQuorateVersionMin,
                                               .needs = OnCluster(AclOperation::kAlter),
                                               .decide = &TransferAsLeader,
                                               .audit = nullptr,

@@ -10,7 +10,6 @@
 #include "cluster/requests/methods.h"
 #include "cluster/requests/request_rules.h"
 #include "cluster/requests/strict_parse.h"
-#include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/v1/admin.pb.h"
 
@@ -88,7 +87,7 @@ void AddReassignments(RequestTable* table) {
       table,
       {kAlterReassignments, &EncodeAlterReassignments, &DecodeAlterReassignments, &Alone<&EncodeReassigned>,
        &DecodeReassigned},
-      {.level = metadata::kQuorateVersionReassignments,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kAlter),
        .decide = &controller::Controller::AlterReassignments,
        .audit = &AuditReassignments,

@@ -7,7 +7,7 @@ namespace quorate::requests {
 void AddReportGroups(RequestTable* table) {
   AddKafkaRequest<wire::ReportGroupsRequest, wire::ReportGroupsResponse>(
       table, {.version = 0},
-      {.level = kQuorateVersionRaftTopics,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kClusterAction),
        .decide = &controller::ReportGroups,
        .audit = nullptr,

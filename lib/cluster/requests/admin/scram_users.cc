@@ -88,7 +88,7 @@ void AddScramUsers(RequestTable* table) {
   AddProtoRequest<controller::AlterScramUsersRequest>(table,
                                                       {kAlterScramUsers, &EncodeAlterScramUsers, &DecodeAlterScramUsers,
                                                        &Alone<&EncodeScramUsersAltered>, &DecodeScramUsersAltered},
-                                                      {.level = kQuorateVersionSecurity,
+                                                      {.level = kQuorateVersionMin,
                                                        .needs = OnCluster(AclOperation::kAlter),
                                                        .decide = &controller::Controller::AlterScramUsers,
                                                        .audit = &AuditScramUsers,

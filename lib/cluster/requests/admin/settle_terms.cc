@@ -7,7 +7,7 @@ namespace quorate::requests {
 void AddSettleTerms(RequestTable* table) {
   AddKafkaRequest<wire::SettleTermsRequest, wire::SettleTermsResponse>(
       table, {.version = 0},
-      {.level = kQuorateVersionClusterMembers,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kClusterAction),
        .decide = &controller::SettleTerms,
        .audit = nullptr,

@@ -48,7 +48,7 @@ void AddUnregisterBroker(RequestTable* table) {
       table,
       {kUnregisterBroker, &EncodeUnregisterBroker, &DecodeUnregisterBroker, &Alone<&EncodeUnregistered>,
        &DecodeUnregistered},
-      {.level = 1,
+      {.level = kQuorateVersionMin,
        .needs = OnCluster(AclOperation::kAlter),
        .decide = &controller::Controller::UnregisterBroker,
        .audit = &AuditUnregisterBroker});

@@ -16,7 +16,6 @@
 #include "cluster/server/ruling.h"
 #include "config/option_fields.h"
 #include "metadata/hosting.h"
-#include "metadata/version_gate.h"
 #include "wire/coordinator_key.h"
 #include "wire/errors.h"
 
@@ -30,7 +29,6 @@ using Coordinator = FindCoordinatorResponse::Coordinator;
 enum KeyType : int8_t { kGroup = 0, kTransaction = 1, kShare = 2 };
 
 constexpr int16_t kVersionWithSeveralKeys = 4;
-constexpr int16_t kFirstVersionOfNewClients = 3;
 
 // Returns the name of the topic that holds the coordinator's state. The name is empty for a share coordinator, because
 // only brokers need one, and they find it in their own metadata.
@@ -39,26 +37,13 @@ absl::string_view InternalTopicOf(int8_t type) {
   return type == kTransaction ? wire::kTransactionsTopic : "";
 }
 
-absl::Status CheckLevel(const MetadataImage& image, int8_t type) {
-  if (type != kTransaction) return absl::OkStatus();
-  return metadata::RequireQuorateVersion(image, kQuorateVersionTransactions, "A transactional producer");
-}
-
 Coordinator Refuse(const std::string& key, wire::ErrorCode error, absl::string_view message) {
   return {key, -1, "", -1, error, std::string(message)};
 }
 
-Coordinator Find(const MetadataImage& image, const ListenerView& view, const std::string& key, int8_t type,
-                 int16_t version) {
+Coordinator Find(const MetadataImage& image, const ListenerView& view, const std::string& key, int8_t type) {
   if (type != kGroup && type != kTransaction && type != kShare) {
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
-  }
-  if (const absl::Status early = CheckLevel(image, type); !early.ok()) {
-    // The cluster's quorate.version is too low for transactions. The proper error is UNSUPPORTED_VERSION, but
-    // librdkafka would keep retrying after it. Only an authorization error makes librdkafka stop and show the message
-    // at once. So send an authorization error for the old request versions, which librdkafka uses.
-    const bool is_old = version < kFirstVersionOfNewClients;
-    return Refuse(key, is_old ? wire::kTransactionalIdAuthorizationFailed : wire::kUnsupportedVersion, early.message());
   }
   const std::optional<TopicInfo> topic = image.FindTopic(InternalTopicOf(type));
   if (topic.has_value()) {
@@ -85,11 +70,11 @@ FindCoordinatorResponse MakeResponse(const MetadataImage& image, const Call& cal
   FindCoordinatorResponse response;
   if (call.version() >= kVersionWithSeveralKeys) {
     for (const std::string& key : request.coordinator_keys) {
-      response.coordinators.push_back(Find(image, view, key, request.key_type, call.version()));
+      response.coordinators.push_back(Find(image, view, key, request.key_type));
     }
     return response;
   }
-  Coordinator found = Find(image, view, request.key, request.key_type, call.version());
+  Coordinator found = Find(image, view, request.key, request.key_type);
   response.error_code = found.error_code;
   response.error_message = found.error_code == wire::kNone ? "NONE" : found.error_message;  // as in Kafka
   response.node_id = found.node_id;
@@ -176,8 +161,7 @@ void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
     const MetadataImagePtr image = backend.requests->Image();
     const bool has_keys = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
     const absl::string_view topic = InternalTopicOf(request.key_type);
-    if (topic.empty() || !has_keys || image->FindTopic(topic).has_value() ||
-        !CheckLevel(*image, request.key_type).ok()) {
+    if (topic.empty() || !has_keys || image->FindTopic(topic).has_value()) {
       FindCoordinatorResponse response = MakeResponse(*image, call, request);
       if (backend.redirects_clients() && Names(response, backend.self)) return std::move(reply).Close(kRedirected);
       return std::move(reply)(std::move(response));

@@ -25,8 +25,7 @@ ListenerView::ListenerView(const MetadataImage& image, const Call& call) : image
     if (endpoint != broker.endpoints.end()) reachable_.push_back({&broker, &endpoint->address});
     return true;
   });
-  const bool sees_all = call.software == Software::kQuorate ||
-                        (call.software == Software::kJava && image.quorate_version() >= kQuorateVersionClusterMembers);
+  const bool sees_all = call.software == Software::kQuorate || call.software == Software::kJava;
   if (sees_all || metadata::CountHosts(image, TopicKind::kRecords) == 0) return;
   std::erase_if(reachable_, [](const Broker& broker) { return !metadata::CanHost(*broker.info, TopicKind::kRecords); });
 }
