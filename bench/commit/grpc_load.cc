@@ -9,7 +9,6 @@
 #include "process_load.h"
 #include "quorate/transport_adapters.h"
 #include "recorder.h"
-#include "support/grpc_only_client.h"
 
 namespace quorate::bench {
 
@@ -20,7 +19,10 @@ absl::StatusOr<LoadResult> RunGrpcLoad(const LoadSpec& spec, const Endpoint& ser
   options.mode = mode;
   options.forwarding = forwarding;
   options.window = std::max(options.window, static_cast<size_t>(spec.callers));
-  const std::unique_ptr<ProposalClient> client = NewGrpcOnlyClient(std::move(options));
+  options.use_grpc = true;
+  absl::StatusOr<std::unique_ptr<ProposalClient>> made = ProposalClient::Create(std::move(options));
+  if (!made.ok()) return made.status();
+  const std::unique_ptr<ProposalClient> client = *std::move(made);
   ProposeOptions propose;
   propose.timeout = kCallTimeout;
   const Caller caller = [raw = client.get(), propose](const host::Command& command, CallDone done) {

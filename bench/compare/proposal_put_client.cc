@@ -5,7 +5,6 @@
 
 #include "base/little_endian.h"
 #include "host/protocol.h"
-#include "support/grpc_only_client.h"
 
 namespace quorate::compare {
 
@@ -14,9 +13,8 @@ ProposalPutClient::ProposalPutClient(const std::vector<int>& ports, ProposalMode
     ProposalClientOptions options;
     options.servers = {{"CONTROLLER", "127.0.0.1", static_cast<uint16_t>(port)}};
     options.mode = mode;
-    absl::StatusOr<std::unique_ptr<ProposalClient>> client = mode == ProposalMode::kUnary
-                                                                 ? bench::NewGrpcOnlyClient(std::move(options))
-                                                                 : ProposalClient::Create(std::move(options));
+    options.use_grpc = mode == ProposalMode::kUnary;  // its figures stand beside other systems' gRPC
+    absl::StatusOr<std::unique_ptr<ProposalClient>> client = ProposalClient::Create(std::move(options));
     clients_.push_back(client.ok() ? *std::move(client) : nullptr);
   }
 }

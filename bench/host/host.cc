@@ -151,11 +151,8 @@ absl::Status Host::Open(const HostOptions& options, std::function<void(absl::Sta
 
   QuorumDependencies dependencies;
   if (absl::Status made = MakeStores(options, &dependencies); !made.ok()) return made;
-  GrpcTransportOptions transport;
-  transport.listener = listener_.get();
-  transport.log_sink = log_sink_;
-  transport.prefer_tcp = !options.grpc_peers;
-  dependencies.transport = NewGrpcTransport(std::move(transport));
+  dependencies.transport = options.grpc_peers ? NewGrpcTransport({.listener = listener_.get(), .log_sink = log_sink_})
+                                              : NewTcpTransport({.listener = listener_.get(), .log_sink = log_sink_});
   registers_.set_applies_inline(options.apply_inline);
   dependencies.state_machine = &registers_;
   dependencies.log_sink = log_sink_;

@@ -409,16 +409,18 @@ struct AdminClientOptions {
   std::vector<Endpoint> servers = {};  // tried in turn
   absl::Duration timeout = absl::Seconds(30);
   // If set, the calls from CreateTopics to UnregisterBroker go through it; the later ones only if it
-  // replaces_kafka_sockets. If null, the former use gRPC only for a server that lacks their API: a QuorumAdmin, or a
-  // node of an earlier release.
+  // replaces_kafka_sockets. If null, the former reach a QuorumMember over quorate's TCP protocol.
   std::unique_ptr<RpcClient> rpc = {};
   ClientSecurity security = {};  // it doesn't apply to `rpc`, so set only one of the two
+  // The calls from CreateTopics to UnregisterBroker use gRPC, for servers behind a proxy for gRPC. Not with `rpc` or
+  // SASL.
+  bool use_grpc = false;
 };
 
 class AdminClient {
  public:
   static absl::StatusOr<std::unique_ptr<AdminClient>> Create(AdminClientOptions options);
-  // The same for programs that link only quorate::cluster: without OAUTHBEARER, and without the fallback to gRPC.
+  // The same for programs that link only quorate::cluster: without OAUTHBEARER and `use_grpc`.
   static absl::StatusOr<std::unique_ptr<AdminClient>> CreateTcp(AdminClientOptions options);
   virtual ~AdminClient() = default;
 

@@ -28,7 +28,8 @@ struct ComparisonReport {
 };
 // Calls QuorumNode::CompareReplicas on the first of `members` that can be reached. It must serve AdminCommands.
 absl::StatusOr<ComparisonReport> CompareMembers(const std::vector<Endpoint>& members, absl::Duration timeout,
-                                                const std::optional<TlsOptions>& tls = std::nullopt);
+                                                const std::optional<TlsOptions>& tls = std::nullopt,
+                                                bool use_grpc = false);
 
 }  // namespace quorate
 

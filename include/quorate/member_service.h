@@ -75,6 +75,8 @@ class MemberService {
     // A ClusterMember sets only this. Its node has a status page of its own, so StatusServer just names the address.
     std::function<void(const std::string& address, const std::optional<TlsOptions>& https)> serve_status = {};
     QuorumHost* host = nullptr;  // takes the place of `node` for QuorumHostOptions::http; it has been started
+    // Makes a client that calls the other members as this member does, with its protocol and its TLS.
+    std::function<absl::StatusOr<std::unique_ptr<RpcClient>>()> make_rpc_client = {};
   };
   using Factory = std::function<absl::StatusOr<std::unique_ptr<MemberService>>(const Parts& parts)>;
 

@@ -68,7 +68,7 @@ class NodeListener {
   virtual absl::Status Start() = 0;
   [[nodiscard]] virtual uint16_t port() const = 0;  // the real one
   virtual void Stop(absl::Duration grace) = 0;
-  // As GrpcListener::ServeKafka: for the node's own use. Before Start. False: no Kafka client can connect here.
+  // For the node's own use, before Start; a wrapper passes it on. False: no Kafka client can connect here.
   virtual bool ServeKafka(std::shared_ptr<net::ConnectionHandler> /*handler*/) { return false; }
   // Whether ServeKafka would accept a handler. Before ServeKafka. The default offers it none.
   virtual bool SupportsKafka() { return ServeKafka(nullptr); }

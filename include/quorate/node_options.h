@@ -81,7 +81,7 @@ struct NodeOptions {
   bool auto_join = false;
   // quorate.leader.priority: how much this controller wants to lead, 0 (never) to 10 (quorate/voter_change.h).
   uint8_t leader_priority = kPriorityDefault;
-  // quorate.peer.tcp.enable: nodes talk over quorate's TCP protocol where both have it; false: only over gRPC.
+  // quorate.peer.tcp.enable: this node calls others over quorate's TCP protocol; false: over gRPC.
   bool peer_tcp = true;
 
   // ---- Data -------------------------------------------------------------------------------------

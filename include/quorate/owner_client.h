@@ -48,7 +48,7 @@ class OwnerClient {
  public:
   // Blocks for the first Refresh.
   static absl::StatusOr<std::unique_ptr<OwnerClient>> Create(OwnerClientOptions options);
-  // The same for programs that link only quorate::cluster: without OAUTHBEARER, and without the fallback to gRPC.
+  // The same for programs that link only quorate::cluster: without OAUTHBEARER.
   static absl::StatusOr<std::unique_ptr<OwnerClient>> CreateTcp(OwnerClientOptions options);
   virtual ~OwnerClient() = default;
 

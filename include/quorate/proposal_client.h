@@ -75,6 +75,8 @@ struct ProposalClientOptions {
   std::string topic = {};
   // The login, with SCRAM or PLAIN. Only for a client with a topic; a QuorumMember knows its clients by `tls`.
   std::optional<SaslOptions> sasl = {};
+  // Speaks gRPC instead of quorate's TCP protocol, for servers behind a proxy for gRPC. Not with a topic.
+  bool use_grpc = false;
 };
 
 struct ProposeOptions {
@@ -96,10 +98,9 @@ struct ReadAnswer {
 
 class ProposalClient {
  public:
-  // kInvalidArgument for options that make no sense. Connects to nobody yet. The client speaks quorate's TCP protocol,
-  // and gRPC only to a server that declines it: one without `serve_tcp`, or a proxy. Link quorate::service.
+  // kInvalidArgument for options that make no sense. Connects to nobody yet. Link quorate::service.
   static absl::StatusOr<std::unique_ptr<ProposalClient>> Create(ProposalClientOptions options);
-  // The same without gRPC; link quorate::member.
+  // The same without `use_grpc`; link quorate::member.
   static absl::StatusOr<std::unique_ptr<ProposalClient>> CreateTcp(ProposalClientOptions options);
   virtual ~ProposalClient() = default;  // = Close()
 

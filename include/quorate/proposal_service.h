@@ -81,6 +81,7 @@ struct ProposalServiceOptions {
   // Set it instead of `query` if a query may take long. It is called like that one, and may return a function, which
   // computes the answer beside Apply (quorate/query_answer.h). That function ends with the node, not with Stop.
   std::function<absl::StatusOr<QueryAnswer>(absl::string_view query)> deferrable_query = {};
+  bool use_grpc = false;  // forwards to the leader over gRPC instead of quorate's TCP protocol
 };
 
 class ProposalService {

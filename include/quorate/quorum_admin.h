@@ -37,7 +37,7 @@ struct QuorumAdminOptions {
   // Returns the endpoint of the leader's admin service. The argument holds the leader's endpoint for Raft traffic.
   // Leave this function null if the two endpoints are the same. It is called from several threads.
   std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};
-  std::unique_ptr<RpcClient> rpc = {};  // null: the TCP protocol, or gRPC where that is declined; no TLS
+  std::unique_ptr<RpcClient> rpc = {};  // forwards to the leader; null: the TCP protocol, without TLS
   // Decides whether a call is allowed. If the function returns false, the call fails with CLUSTER_AUTHORIZATION_FAILED.
   // The function must accept calls from the quorum's members, because a forwarded call carries the principal of the
   // forwarding member. The function is called from several threads and must not block. If it is null, every call that

@@ -59,8 +59,6 @@ struct QuorumMemberOptions {
   // under its old directory id. But a member whose initial voters are only itself founds a second quorum on an empty
   // disk.
   std::optional<DirectoryIdentity> format_if_empty = {};
-  // Members talk to each other over TCP, and fall back to gRPC for members that decline it. If
-  // `listener.serve_tcp` is false, they use only gRPC.
   GrpcListenerOptions listener = {};
   // Open fills in cluster_id and self from the directory. It also fills in initial_voters if you leave that list empty.
   QuorumOptions quorum = {};
@@ -109,7 +107,7 @@ struct QuorumMemberOptions {
   // everything.
   MemberAuthorizer authorize = {};
   std::optional<RemoteClients> clients = {};  // serves ProposalClient on the port, and with Open also proposals.proto
-  MemberService::Factory admin = {};          // AdminCommands(); not with OpenTcp
+  MemberService::Factory admin = {};          // AdminCommands()
   MemberService::Factory http = {};           // StatusServer(":8080")
 
   // The application's own log store, for the safe start. `storage.path` keeps the identity, the votes and the
@@ -127,6 +125,10 @@ struct QuorumMemberOptions {
   // which this member leads, perhaps before Open returns. Two runs never overlap. It should return soon after its
   // context has ended, because Shutdown and the next run wait for it.
   std::function<void(LeaderContext& leader)> while_leading = {};
+
+  // Calls the other members over gRPC instead of quorate's TCP protocol, for members behind a proxy for gRPC. The port
+  // serves both protocols either way, so the members can switch one at a time.
+  bool use_grpc = false;
 };
 
 // Parses a list such as "1@host-1:9093, 2@[fd00::2]:9093", whose entries are separated by commas or white space.
@@ -151,8 +153,8 @@ class QuorumMember {
   // Blocks while the log is recovered. If a step fails, Open closes everything that it has opened, and returns that
   // step's error.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> Open(QuorumMemberOptions options);
-  // Like Open, but without gRPC: `clients` serves only a ProposalClient. Members whose `listener.serve_tcp` is false
-  // speak only gRPC, and so can't take part.
+  // Like Open, but without gRPC: it refuses `attach` and `use_grpc`, and its port serves no member or client that
+  // speaks gRPC.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> OpenTcp(QuorumMemberOptions options);
   virtual ~QuorumMember() = default;  // calls Shutdown with a deadline of zero
 

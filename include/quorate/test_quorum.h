@@ -49,7 +49,7 @@ class TestQuorum {
   // Starts the members 1 to `members`, at most 15, as QuorumMember::OpenTcp does. Returns when all are in sync.
   static absl::StatusOr<std::unique_ptr<TestQuorum>> Create(int members, Configure configure,
                                                             TestQuorumOptions options = {});
-  // The same with QuorumMember::Open, for the options `admin` and `attach`. Link quorate::service.
+  // The same with QuorumMember::Open, for the options `attach` and `use_grpc`. Link quorate::service.
   static absl::StatusOr<std::unique_ptr<TestQuorum>> CreateWithGrpc(int members, Configure configure,
                                                                     TestQuorumOptions options = {});
   virtual ~TestQuorum() = default;

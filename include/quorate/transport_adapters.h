@@ -18,12 +18,8 @@
 #include "quorate/tls.h"
 #include "quorate/transport.h"
 
-namespace quorate::net {
-class ConnectionHandler;  // lib/net/accept_loop.h
-}  // namespace quorate::net
-
 namespace quorate::transport {
-class TcpServer;  // lib/transport/tcp_server.h
+class OwnListener;
 }  // namespace quorate::transport
 
 namespace quorate {
@@ -44,8 +40,6 @@ class InProcessNetwork {
   // A server under `self`'s address, and a client that reaches all of them.
   virtual std::unique_ptr<RpcServer> MakeRpcServer(const Endpoint& self) = 0;
   virtual std::unique_ptr<RpcClient> MakeRpcClient() = 0;
-  // A client whose calls have this RpcRequest::principal.
-  virtual std::unique_ptr<RpcClient> MakeRpcClientAs(const std::string& /*principal*/) { return MakeRpcClient(); }
 
   // Faults for tests: cuts or restores what goes from one address to another. A cut breaks the connections that
   // `from` opened to `to`; one that `to` opened stays, but what `from` answers on it is lost (a one-way
@@ -72,10 +66,9 @@ struct GrpcListenerOptions {
   absl::Duration call_timeout_max = absl::Seconds(60);
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
   std::optional<TlsOptions> tls = {};      // nullopt: the port is plain
-  bool serve_tcp = true;                   // false: a GrpcListener serves only gRPC
   // Closes a gRPC connection whose HTTP/2 header doesn't end, which gRPC 1.51 would parse for many seconds. Each gRPC
-  // message then takes a detour through another thread. With `tls` that is always so.
-  bool limit_http2_headers = false;
+  // message takes a detour through another thread for that. False saves the detour on a plain port that you trust.
+  bool limit_http2_headers = true;
   // Makes the port's threads, but not gRPC's own. Null: ThreadExecutorFactory(). It must outlive the listener and its
   // transports, which use it too. The executors "quorate-accept", "quorate-peer" and "quorate-rpc" each run one task,
   // which waits for sockets until the end. So each of these needs a thread of its own.
@@ -107,16 +100,19 @@ class TcpListener : public RpcServer {
   };
   [[nodiscard]] virtual Counters counters() const = 0;
 
-  // Connections that begin as Kafka's protocol go to `handler`. Before Start. False: this listener serves no Kafka.
-  virtual bool ServeKafka(std::shared_ptr<net::ConnectionHandler> /*handler*/) { return false; }
-  // For quorate's own use. Never null on a listener from Create.
-  virtual transport::TcpServer* tcp_server() { return nullptr; }
+ private:
+  friend class GrpcListener;
+  TcpListener() = default;
 };
 
-// A port that serves its methods and peers over gRPC as well.
+// A port that serves its methods and peers over gRPC as well. gRPC starts with the first caller that speaks it.
 class GrpcListener : public TcpListener {
  public:
   static absl::StatusOr<std::unique_ptr<GrpcListener>> Create(GrpcListenerOptions options);
+
+ private:
+  friend class transport::OwnListener;
+  GrpcListener() = default;
 };
 
 struct GrpcTransportOptions {
@@ -129,8 +125,6 @@ struct GrpcTransportOptions {
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
   PeerAuthorizer authorize_peer = {};      // null: every peer that reaches the listener
   std::optional<TlsOptions> tls = {};      // for outgoing connections; nullopt: the listener's
-  // Dials by the TCP protocol, which needs less time and CPU, and by gRPC only a peer that declines it.
-  bool prefer_tcp = false;
 };
 class GrpcTransport : public Transport {
  public:
@@ -148,6 +142,7 @@ class GrpcTransport : public Transport {
   };
   [[nodiscard]] virtual Counters counters() const = 0;
 };
+// It dials by gRPC. Its peers may dial it by either protocol.
 std::unique_ptr<GrpcTransport> NewGrpcTransport(GrpcTransportOptions options);
 
 // As GrpcTransportOptions.
@@ -161,7 +156,7 @@ struct TcpTransportOptions {
   std::optional<TlsOptions> tls = {};
 };
 using TcpTransport = GrpcTransport;  // it has the same counters
-// It dials only by the TCP protocol, which releases before 0.3 lack.
+// It dials by the TCP protocol, which needs less time and CPU than gRPC. Its listener may be a GrpcListener.
 std::unique_ptr<TcpTransport> NewTcpTransport(TcpTransportOptions options);
 
 struct GrpcRpcClientOptions {

@@ -124,8 +124,9 @@ constexpr KeyRow kQuorumKeys[] = {
     Int("quorate.quorum.scrub.interval.ms", kField<&NodeOptions::quorum_scrub_interval>, Bounds{0, INT32_MAX},
         "The pause between two checks of the metadata log and its snapshots for damage; 0: no checks."),
     Boolean("quorate.peer.tcp.enable", kField<&NodeOptions::peer_tcp>,
-            "Whether nodes talk over quorate's TCP protocol instead of gRPC.")
-        .Note("gRPC is slower and has no SASL."),
+            "Whether this node calls the others over quorate's TCP protocol instead of gRPC.")
+        .Note("Set it to `false` behind a proxy for gRPC. gRPC is slower and has no SASL. Ports serve both protocols "
+              "either way."),
     Int("quorate.leader.priority", kField<&NodeOptions::leader_priority>, Bounds{0, 10},
         "This controller's priority in elections; 0: it leads only as a last resort.")
         .Note("Voters with a higher priority campaign first."),

@@ -28,7 +28,7 @@
 #include "service/member/port_watch.h"
 #include "service/member/run_until_signalled.h"
 #include "service/member/safe_start.h"
-#include "transport/tcp_server.h"
+#include "transport/tcp_listener.h"
 
 namespace quorate {
 namespace multiraft {
@@ -280,7 +280,7 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   around->listener = *std::move(made);
   TcpListener* const listener = around->listener.get();
   // As on a member, the application's methods count as administration.
-  if (transport::MethodGuard& guard = listener->tcp_server()->guard(); guard.restricts_anonymous()) {
+  if (transport::MethodGuard& guard = transport::ServerOf(*listener).guard(); guard.restricts_anonymous()) {
     guard.SetWrapper([](const std::string& method, RpcHandler handler) {
       return transport::IsLibraryMethod(method) ? std::move(handler) : transport::RefuseAnonymous(std::move(handler));
     });

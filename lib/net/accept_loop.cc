@@ -301,7 +301,7 @@ void AcceptLoop::DropOldestOverflow() {
 }
 
 // Backs off in a shortage of descriptors or memory. The connections stay in the kernel's queue, and are served if the
-// shortage passes. Closing them instead would look like a port without the TCP protocol, and start the callers' gRPC.
+// shortage passes. Closing them instead would look like a port without the TCP protocol.
 void AcceptLoop::OnAcceptFailure(int error) {
   ++accept_failures_;
   const absl::Duration delay = accept_backoff_.Next();
@@ -390,7 +390,8 @@ bool AcceptLoop::Dispatch(Pending* pending) {
     }
     case WireProtocol::kTcp:
       if (options_.on_tcp == nullptr) break;
-      return HandOver(pending, options_.on_tcp);
+      if (!caps_tcp_ || options_.kafka == nullptr) return HandOver(pending, options_.on_tcp);
+      return HandOver(pending, options_.on_tcp, options_.kafka->ClientCaps());
     case WireProtocol::kKafka:
       return HandOverKafka(pending);
     case WireProtocol::kHttp1:

@@ -123,6 +123,9 @@ class AcceptLoop {
   void RefuseHttp2() { options_.on_http2 = nullptr; }
   // For a port that gives every HTTP/2 connection a relay, which takes more descriptors. Call it before Start.
   void LimitRelays(int relays_max) { relays_max_ = relays_max; }
+  // Applies the Kafka handler's ClientCaps to the TCP protocol too, for a port that no node calls. Call it before
+  // Start.
+  void CapTcpAsClients() { caps_tcp_ = true; }
   // Closes the port and all connections that weren't handed over; no callback runs after Stop returns. A second call
   // does nothing.
   void Stop();
@@ -201,6 +204,7 @@ class AcceptLoop {
   PendingList pending_;
   const std::shared_ptr<ConnectionRegistry> registry_;
   std::optional<int> relays_max_;
+  bool caps_tcp_ = false;
   const int overflow_max_;
   int overflow_ = 0;
   const std::shared_ptr<ListenGate> gate_ = std::make_shared<ListenGate>();

@@ -12,13 +12,11 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/platform.h"
 #include "net/asio.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
-#include "net/sniffer.h"
 #include "net/sockets.h"
 #include "net/tls_context.h"
 #include "net/tls_session.h"
@@ -31,9 +29,6 @@ using asio::ip::tcp;
 
 // If a DNS lookup takes longer than this, the dial uses the name's cached addresses, if there are any.
 constexpr absl::Duration kNameTimeout = absl::Milliseconds(250);
-// Each side of HTTP/2 begins with a SETTINGS frame, which may be empty (RFC 9113, sections 3.4 and 4.1).
-constexpr absl::string_view kEmptySettings("\0\0\0\x04\0\0\0\0\0", 9);
-constexpr size_t kSettingsLengthBytes = 3;
 
 // Connects to one endpoint. All the work runs on the I/O thread that was passed to Dial::Start.
 class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl> {
@@ -62,8 +57,6 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
   void OnConnected(int attempt);
   void BeginHandshake();
   void Handshake(int attempt);
-  void OnEstablished();
-  void AwaitSettings(int attempt, std::string header);
   void Succeed();
   void Failed(int error);
   void FailedWith(absl::string_view problem, bool refused);
@@ -89,7 +82,6 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
   std::string last_problem_ = "the name has no address";
   bool all_refused_ = true;
   bool tls_failed_ = false;
-  bool reached_ = false;
 };
 
 void DialImpl::Begin() {
@@ -178,9 +170,8 @@ void DialImpl::OnConnected(int attempt) {
   ::getsockopt(socket_->native_handle(), SOL_SOCKET, SO_ERROR, &problem, &size);
   if (problem == 0 && IsConnectedWithItself(socket_->native_handle())) problem = ECONNREFUSED;
   if (problem != 0) return Failed(problem);
-  reached_ = true;
   if (options_.tls != nullptr) return BeginHandshake();
-  OnEstablished();
+  Succeed();
 }
 
 void DialImpl::BeginHandshake() {
@@ -205,42 +196,10 @@ void DialImpl::Handshake(int attempt) {
     tls_failed_ = absl::IsUnauthenticated(step.status());
     return tls_failed_ ? End(-1, problem) : FailedWith(problem, false);
   }
-  if (*step == TlsSession::Step::kDone) return OnEstablished();
+  if (*step == TlsSession::Step::kDone) return Succeed();
   using Descriptor = asio::posix::stream_descriptor;
   socket_->async_wait(*step == TlsSession::Step::kWantsRead ? Descriptor::wait_read : Descriptor::wait_write,
                       [self = shared_from_this(), attempt](std::error_code) { self->Handshake(attempt); });
-}
-
-void DialImpl::OnEstablished() {
-  if (!options_.probes_http2) return Succeed();
-  const std::string greeting = absl::StrCat(kHttp2Preface, kEmptySettings);
-  const absl::StatusOr<absl::string_view> bytes =
-      session_ == nullptr ? absl::string_view(greeting) : session_->Encrypt({greeting});
-  if (!bytes.ok()) return FailedWith(bytes.status().message(), false);
-  // One send suffices, because a new socket's buffer has space for the greeting.
-  if (::send(socket_->native_handle(), bytes->data(), bytes->size(), MSG_NOSIGNAL) < 0) return Failed(errno);
-  AwaitSettings(attempt_, "");
-}
-
-void DialImpl::AwaitSettings(int attempt, std::string header) {
-  if (attempt != attempt_ || done_ == nullptr) return;
-  const absl::Span<char> space(thread_->impl()->scratch.get(), IoThread::Impl::kTlsScratchBytes);
-  TlsSession::Received received;
-  if (session_ != nullptr) {
-    received = session_->Read(socket_->native_handle(), space).value_or(TlsSession::Received{0, true});
-  } else if (const ssize_t n = ::recv(socket_->native_handle(), space.data(), space.size(), 0); n > 0) {
-    received.bytes = static_cast<size_t>(n);
-  } else {
-    received.ended = n == 0 || (errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR);
-  }
-  header.append(space.data(), std::min(received.bytes, kEmptySettings.size() - header.size()));
-  if (received.ended || header.size() == kEmptySettings.size()) {
-    const bool is_settings = !received.ended && absl::EndsWith(header, kEmptySettings.substr(kSettingsLengthBytes));
-    return is_settings ? Succeed() : FailedWith("the server doesn't speak HTTP/2", false);
-  }
-  socket_->async_wait(
-      asio::posix::stream_descriptor::wait_read,
-      [self = shared_from_this(), attempt, header](std::error_code) { self->AwaitSettings(attempt, header); });
 }
 
 void DialImpl::Succeed() {
@@ -269,7 +228,6 @@ void DialImpl::End(int socket, absl::string_view problem) {
   socket_.reset();
   StopResolving();
   Dialled result;
-  result.reached = reached_;
   if (socket >= 0) {
     result.connection.fd = socket;
     result.connection.peer = Endpoint{"", Address(), to_.port}.Address();

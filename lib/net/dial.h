@@ -31,7 +31,6 @@ struct Dialled {
   // the server checks the client's certificate only after the dial has succeeded. A rejected client certificate
   // therefore doesn't set this flag. Instead, the connection later closes with Unauthenticated.
   bool tls_failed = false;
-  bool reached = false;  // an address has accepted the connection, whatever became of the handshake
 };
 
 struct DialOptions {
@@ -40,9 +39,6 @@ struct DialOptions {
   std::string server_name = {};          // the name that the certificate must have; empty means the dialled host
   bool http2 = false;                    // if true, the TLS handshake offers HTTP/2 ("h2") through ALPN
   Names* names = Names::System();        // the DNS resolver; it must outlive the dial
-  // If true, the dial sends HTTP/2's preface, and succeeds only if the server responds with its settings. That uses the
-  // connection up, so the callback can only close it.
-  bool probes_http2 = false;
 };
 
 class Dial {

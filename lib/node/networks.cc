@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <optional>
 #include <utility>
@@ -20,6 +21,7 @@
 #include "quorate/status.h"
 #include "service/by_key/key_codec.h"
 #include "transport/detours.h"
+#include "transport/in_process.h"
 #include "transport/tcp_listener.h"
 #include "transport/tcp_rpc_client.h"
 
@@ -42,16 +44,22 @@ class SocketNodeListener final : public Recognizable<SocketNodeListener, NodeLis
   void Stop(absl::Duration grace) override { listener_->Stop(grace); }
   bool SupportsKafka() override { return true; }
   bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override {
-    return listener_->ServeKafka(std::move(handler));
+    transport::OwnListener::Of(*listener_).ServeKafka(std::move(handler));
+    return true;
   }
   bool Attach(const std::string& name, node::NetworkContext* context) override {
-    transport::TcpServer& server = *listener_->tcp_server();
+    transport::TcpServer& server = transport::ServerOf(*listener_);
     const NodeOptions& options = *context->options;
     const ListenerSecurity& security = options.security.Of(name);
-    // Nodes call only controllers and instances, so a clients' port has one way in less.
     const bool is_for_instances = name == context->instance_listener;
-    if (!options.peer_tcp || !(options.IsControllerListener(name) || is_for_instances)) server.Disable();
-    if (options.IsControllerListener(name) || is_for_instances) server.gate().RecognizeNodes(IsNodeCall);
+    if (options.IsControllerListener(name) || is_for_instances) {
+      server.gate().RecognizeNodes(IsNodeCall);
+    } else if (security.sasl.has_value()) {
+      server.Disable();  // No node calls this port, and an AdminClient logs in only by Kafka's protocol.
+    } else {
+      // An AdminClient turns to the TCP protocol when Kafka's clients have filled the port.
+      transport::OwnListener::Of(*listener_).accept_loop().CapTcpAsClients();
+    }
     if (is_for_instances) context->instance_doors.push_back(server.door());
     if (options.IsControllerListener(name)) context->doors.push_back(server.door());
     if (const auto accounts = context->accounts.find(name); accounts != context->accounts.end()) {
@@ -73,11 +81,12 @@ class SocketNodeNetwork : public NodeNetwork {
       : log_sink_(std::move(log_sink)), grpc_(grpc) {}
 
   absl::StatusOr<std::unique_ptr<NodeListener>> Listen(const Endpoint& bind, const NodeOptions& options) override {
+    // A network that wraps this one may not pass ForNode on, so the node's choice is taken here too.
+    use_grpc_ = grpc_ != nullptr && !options.peer_tcp;
     GrpcListenerOptions listener;
     listener.bind = bind;
     listener.connections_max = std::min(listener.connections_max, net::DescriptorBudget::OfProcess().rpc_connections());
     listener.tls = options.security.Of(bind.listener).tls;
-    listener.limit_http2_headers = true;
     listener.log_sink = log_sink_;
     using Made = absl::StatusOr<std::unique_ptr<TcpListener>>;
     Made made =
@@ -88,12 +97,12 @@ class SocketNodeNetwork : public NodeNetwork {
 
   std::unique_ptr<Transport> MakeTransport(NodeListener* listener, const Endpoint&) override {
     TcpListener* const port = listener == nullptr ? nullptr : static_cast<SocketNodeListener*>(listener)->listener();
-    if (grpc_ == nullptr) return NewTcpTransport({.listener = port, .log_sink = log_sink_});
+    if (!use_grpc_) return NewTcpTransport({.listener = port, .log_sink = log_sink_});
     return grpc_->transport({.listener = static_cast<GrpcListener*>(port), .log_sink = log_sink_});
   }
 
   std::unique_ptr<RpcClient> MakeRpcClient() override {
-    return grpc_ == nullptr ? NewTcpRpcClient({}).value_or(nullptr) : grpc_->client({});
+    return use_grpc_ ? grpc_->client({}) : NewTcpRpcClient({}).value_or(nullptr);
   }
 
   std::string HostName() override {
@@ -107,6 +116,7 @@ class SocketNodeNetwork : public NodeNetwork {
  protected:
   const std::shared_ptr<LogSink> log_sink_;
   const node::GrpcFactories* const grpc_;  // null: only TCP
+  std::atomic<bool> use_grpc_ = false;
 };
 
 // One value for each of a node's controller listeners. An endpoint of another name gets the first one's, so that no
@@ -148,9 +158,9 @@ class ConfiguredNodeNetwork final : public SocketNodeNetwork {
   ConfiguredNodeNetwork(std::shared_ptr<LogSink> log_sink, const node::GrpcFactories* grpc,
                         const node::NetworkContext& context)
       : SocketNodeNetwork(std::move(log_sink), grpc),
-        use_tcp_(context.options->peer_tcp),
         authorize_peer_(context.authorize_peer),
         doors_(context.instance_listener.empty() ? context.doors : context.instance_doors) {
+    use_grpc_ = grpc != nullptr && !context.options->peer_tcp;
     std::vector<std::string> names = context.options->controller_listener_names;
     if (!context.instance_listener.empty()) names.push_back(context.instance_listener);
     for (const std::string& name : names) {
@@ -171,8 +181,7 @@ class ConfiguredNodeNetwork final : public SocketNodeNetwork {
     }
     parts.options.detours = detours_;
     parts.doors = doors_;
-    if (grpc_ != nullptr) parts.opener = grpc_->opener(security_of);
-    if (use_tcp_) parts.fallback = std::exchange(parts.opener, transport::NewTcpStreamOpener(security_of));
+    parts.opener = use_grpc_ ? grpc_->opener(security_of) : transport::NewTcpStreamOpener(security_of);
     return transport::NewPeerTransport(std::move(parts));
   }
 
@@ -181,8 +190,8 @@ class ConfiguredNodeNetwork final : public SocketNodeNetwork {
     for (const auto& [name, dial] : security_.all()) {
       GrpcRpcClientOptions options;
       if (dial.tls != nullptr) options.tls.emplace().context = dial.tls;
-      absl::StatusOr<std::unique_ptr<RpcClient>> client = grpc_ == nullptr ? nullptr : grpc_->client(options);
-      if (use_tcp_) client = transport::NewTcpRpcClient(options, dial, *std::move(client));
+      absl::StatusOr<std::unique_ptr<RpcClient>> client =
+          use_grpc_ ? grpc_->client(options) : transport::NewTcpRpcClient(options, dial);
       if (!client.ok()) return nullptr;
       clients.Add(name, *std::move(client));
     }
@@ -190,7 +199,6 @@ class ConfiguredNodeNetwork final : public SocketNodeNetwork {
   }
 
  private:
-  const bool use_tcp_;
   const PeerAuthorizer authorize_peer_;
   const std::vector<std::shared_ptr<transport::PeerDoor>> doors_;
   const std::shared_ptr<transport::Detours> detours_ = std::make_shared<transport::Detours>();
@@ -233,7 +241,7 @@ class InProcessNodeNetwork final : public NodeNetwork {
     return network_->MakeTransport(self);
   }
 
-  std::unique_ptr<RpcClient> MakeRpcClient() override { return network_->MakeRpcClientAs(principal_); }
+  std::unique_ptr<RpcClient> MakeRpcClient() override { return transport::MakeRpcClientAs(*network_, principal_); }
   std::string HostName() override { return "localhost"; }
   bool SuppliesPrincipals() override { return !principal_.empty(); }
 
@@ -258,7 +266,8 @@ std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network, 
 
 std::vector<HealthProblem> node::ProblemsOfListener(NodeListener& listener) {
   auto* const own = SocketNodeListener::Recognize(&listener);
-  const std::optional<HealthProblem> limit = own == nullptr ? std::nullopt : own->listener()->tcp_server()->limit();
+  const std::optional<HealthProblem> limit =
+      own == nullptr ? std::nullopt : transport::ServerOf(*own->listener()).limit();
   return limit.has_value() ? std::vector{*limit} : std::vector<HealthProblem>();
 }
 

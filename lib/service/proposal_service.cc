@@ -124,7 +124,7 @@ class ProposalServiceImpl final : public ProposalService {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ProposalService>> service::CreateService(ProposalServiceOptions options,
-                                                                        TcpListener* listener, const GrpcLinks* grpc) {
+                                                                        TcpListener* listener, MakeGrpcLinks grpc) {
   if (options.node == nullptr || listener == nullptr) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      options.node == nullptr ? "a proposal service needs a node to propose to"
@@ -144,9 +144,10 @@ absl::StatusOr<std::unique_ptr<ProposalService>> service::CreateService(Proposal
     if (absl::Status bad = tls->status(); !bad.ok()) return bad;
     options.tls.emplace().context = tls;
   }
-  const absl::StatusOr<ClientLinks> links = SocketLinks(
-      listener->tcp_server()->OutgoingThread(), {.connect_timeout = kForwarderConnectTimeout, .tls = options.tls}, grpc,
-      transport::StreamCaller::kNode);
+  const TcpRpcClientOptions dial{.connect_timeout = kForwarderConnectTimeout, .tls = options.tls};
+  const absl::StatusOr<ClientLinks> links = options.use_grpc ? grpc(dial)
+                                                             : TcpLinks(transport::ServerOf(*listener).OutgoingThread(),
+                                                                        dial, transport::StreamCaller::kNode);
   if (!links.ok()) return links.status();
   try {
     return std::make_unique<ProposalServiceImpl>(std::move(options), listener, *links);

@@ -9,7 +9,7 @@ if(QUORATE_TCP)
   quorate_room(tcp
     SOURCES peer_codec.cc peer_dialer.cc peer_door.cc peer_hub.cc peer_stream.cc peer_transport.cc proto_weight.cc
             public_codec.cc tcp_client.cc tcp_frames.cc tcp_listener.cc tcp_peer_stream.cc tcp_rpc_client.cc tcp_server.cc
-            tcp_byte_stream.cc tcp_negotiation.cc tcp_stream_client.cc method_guard.cc
+            tcp_byte_stream.cc tcp_stream_client.cc method_guard.cc
     DEPENDS quorate::transport quorate::io quorate::security
     PRIVATE_DEPENDS quorate::peer_proto absl::inlined_vector Threads::Threads)
 endif()

@@ -14,6 +14,7 @@
 #include "base/threads.h"
 #include "net/resolver.h"
 #include "quorate/limits.h"
+#include "quorate/status.h"
 
 namespace quorate::transport {
 namespace {
@@ -73,9 +74,18 @@ GrpcChannel::GrpcChannel(const Endpoint& endpoint, const std::string& address, c
 }
 
 absl::Status GrpcChannel::Explain(absl::Status status) const {
-  if (status.ok() || tunnel_ == nullptr) return status;
-  const absl::Status failure = tunnel_->failure();
-  return failure.ok() ? status : failure;
+  if (status.ok()) return status;
+  if (absl::Status failure = tunnel_ == nullptr ? absl::OkStatus() : tunnel_->failure(); !failure.ok()) return failure;
+  if (!IsUnanswered(status)) return status;
+  return MakeError(*DetailOf(status), absl::StrCat(status.message(), ": ", kMayServeNoGrpc));
+}
+
+bool GrpcChannel::IsUnanswered(const absl::Status& status) const {
+  if (ReasonOf(status) != Reason::kUnreachable) return false;
+  if (tunnel_ != nullptr) return tunnel_->ended_unanswered();
+  // gRPC counts a connection as made only once the server has sent its settings.
+  return OutcomeOf(status) == Outcome::kNotApplied && (absl::EndsWith(status.message(), "Socket closed") ||
+                                                       absl::EndsWith(status.message(), "Connection reset by peer"));
 }
 
 Endpoint WhereReachedLast(const Endpoint& endpoint) {

@@ -15,6 +15,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/types.h"
 #include "transport/grpc_relays.h"
@@ -28,6 +29,11 @@ struct ChannelLimits {
   absl::Duration connect_timeout;
 };
 
+// A port without gRPC closes the connection without a word, just as a port does that is stopping.
+inline constexpr absl::string_view kMayServeNoGrpc =
+    "the server may be stopping, require TLS, or serve no gRPC, as with OpenTcp or SASL. In that case unset use_grpc, "
+    "or on a node set quorate.peer.tcp.enable=true";
+
 // It must outlive its calls.
 class GrpcChannel {
  public:
@@ -38,8 +44,10 @@ class GrpcChannel {
   [[nodiscard]] const std::shared_ptr<grpc::Channel>& get() const { return channel_; }
   // With TLS a channel connects only once. True: it must be replaced.
   [[nodiscard]] bool is_spent() const { return tunnel_ != nullptr && tunnel_->closed(); }
-  // Returns the cause of a call's failure if TLS knows it better than gRPC, and else `status`.
+  // Returns the cause of a call's failure if more is known than gRPC says, and else `status`.
   [[nodiscard]] absl::Status Explain(absl::Status status) const;
+  // Whether a call has failed with `status` because the server accepted the connection, and closed it without a word.
+  [[nodiscard]] bool IsUnanswered(const absl::Status& status) const;
 
  private:
   std::unique_ptr<GrpcTunnel> tunnel_;  // null: plain

@@ -70,11 +70,10 @@ void GrpcListenerImpl::Handle(std::string method, RpcHandler handler) {
   tcp_.Handle(method, handlers_[method].get());
 }
 
-bool GrpcListenerImpl::ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) {
+void GrpcListenerImpl::ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) {
   loop_->ServeKafka(std::move(handler));
   // The clients' share belongs to Kafka's clients now.
   if (relays_all_) loop_->LimitRelays(GrpcRelays::CountFor(net::DescriptorBudget::OfProcess().rpc_connections()));
-  return true;
 }
 
 void GrpcListenerImpl::Configure(grpc::ServerBuilder* builder) {

@@ -31,6 +31,7 @@
 #include "transport/grpc_relays.h"
 #include "transport/grpc_start.h"
 #include "transport/peer_door.h"
+#include "transport/tcp_listener.h"
 #include "transport/tcp_server.h"
 
 namespace quorate::transport {
@@ -117,7 +118,7 @@ class RefusedCall final : public grpc::ServerGenericBidiReactor {
 
 // ---- Listener -------------------------------------------------------------------------------------------------------
 
-class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGenericService {
+class GrpcListenerImpl final : public OwnListener, private grpc::CallbackGenericService {
  public:
   explicit GrpcListenerImpl(GrpcListenerOptions options);
   ~GrpcListenerImpl() override;
@@ -128,8 +129,9 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   [[nodiscard]] uint16_t port() const override { return loop_->port(); }
   void Stop(absl::Duration grace) override;
   [[nodiscard]] Counters counters() const override;
-  bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override;
-  TcpServer* tcp_server() override { return &tcp_; }
+  void ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override;
+  net::AcceptLoop& accept_loop() override { return *loop_; }
+  TcpServer& tcp_server() override { return tcp_; }
 
  private:
   grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* context) override;

@@ -93,7 +93,8 @@ class GrpcOutboundStream final : public OutboundStream,
     Apply(next, more_behind);
   }
   void OnDone(const grpc::Status& status) override {
-    End(channel_->Explain(FromGrpcStatus(status, context_, Where(), "the peer stream")));
+    const absl::Status why = FromGrpcStatus(status, context_, Where(), "the peer stream");
+    End(channel_->Explain(why), !gave_up() && channel_->IsUnanswered(why) ? kMayServeNoGrpc : "");
   }
 
   void Apply(Queue::Next next, bool more_behind) {

@@ -183,6 +183,7 @@ struct GrpcTunnel::State : std::enable_shared_from_this<State> {
 
   Mutex mutex;
   bool closed QUORATE_GUARDED_BY(mutex) = false;
+  bool ended_unanswered QUORATE_GUARDED_BY(mutex) = false;
   absl::Status failure QUORATE_GUARDED_BY(mutex);
   std::shared_ptr<net::Dial> dial QUORATE_GUARDED_BY(mutex);
   std::shared_ptr<net::Relay> relay QUORATE_GUARDED_BY(mutex);
@@ -206,6 +207,7 @@ void GrpcTunnel::State::OnDialled(net::IoThread* thread, net::Dialled dialled, i
   callbacks.on_closed = [self = shared_from_this()](const absl::Status& why) {
     const MutexLock closing(self->mutex);
     self->closed = true;
+    self->ended_unanswered = !self->server_spoke;
     self->relay = nullptr;
     // With TLS 1.3, the server checks the client's certificate only after the client considers the handshake complete.
     // So if a TLS error arrives before any data from the server, treat the error as a failure to connect.
@@ -243,6 +245,11 @@ GrpcTunnel::~GrpcTunnel() {
 bool GrpcTunnel::closed() const {
   const MutexLock lock(state_->mutex);
   return state_->closed;
+}
+
+bool GrpcTunnel::ended_unanswered() const {
+  const MutexLock lock(state_->mutex);
+  return state_->ended_unanswered;
 }
 
 absl::Status GrpcTunnel::failure() const {

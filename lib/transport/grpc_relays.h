@@ -109,6 +109,8 @@ class GrpcTunnel {
   [[nodiscard]] bool closed() const;
   // Returns an error only if the tunnel never connected. An error therefore proves that no request reached the server.
   [[nodiscard]] absl::Status failure() const;
+  // Whether the connection has ended after its handshake, without a byte from the server.
+  [[nodiscard]] bool ended_unanswered() const;
 
  private:
   struct State;

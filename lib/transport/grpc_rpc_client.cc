@@ -60,11 +60,14 @@ class GrpcRpcClient final : public RpcClient {
   ~GrpcRpcClient() override {
     std::unique_lock<std::mutex> lock(mutex_);
     for (const auto& [raw, call] : calls_) call->context.TryCancel();
-    all_ended_.wait(lock, [this] { return calls_.empty(); });
+    all_ended_.wait(lock, [this] { return calls_.empty() && refusals_ == 0; });
   }
 
   void Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
             Done done) override {
+    // This precedes the PendingCall, whose context starts gRPC.
+    if (absl::Status possible = transport::CheckGrpcCanStart(); !possible.ok())
+      return Refuse(std::move(possible), std::move(done));
     auto call = std::make_unique<PendingCall>();
     PendingCall* const raw = call.get();
     call->to = to;
@@ -102,6 +105,19 @@ class GrpcRpcClient final : public RpcClient {
     ChannelPtr channel;
     Instant opened = net::MonotonicNow();
   };
+
+  void Refuse(absl::Status why, Done done) {
+    if (!done) return;
+    // Without any thread, the only other choice would be never to answer.
+    if (refuser_ == nullptr) return std::move(done)(std::move(why));
+    const std::lock_guard<std::mutex> lock(mutex_);
+    ++refusals_;
+    refuser_->Post([this, why = std::move(why), done = std::move(done)]() mutable {
+      std::exchange(done, nullptr)(std::move(why));
+      const std::lock_guard<std::mutex> ending(mutex_);
+      if (--refusals_ == 0) all_ended_.notify_all();
+    });
+  }
 
   // The next three: with mutex_ held.
   ChannelPtr ChannelTo(const Endpoint& to, const std::string& address) {
@@ -178,12 +194,15 @@ class GrpcRpcClient final : public RpcClient {
   const GrpcRpcClientOptions options_;
   const std::shared_ptr<net::TlsContext> tls_;  // null: plain
   std::mutex mutex_;                            // guards all below
-  std::condition_variable all_ended_;           // calls_ became empty
+  std::condition_variable all_ended_;           // calls_ became empty, or refusals_ zero
   std::list<Cached> recent_;                    // the most recently used first
   absl::flat_hash_map<std::string, std::list<Cached>::iterator> by_address_;
   absl::flat_hash_map<const PendingCall*, std::unique_ptr<PendingCall>> calls_;
   std::vector<std::unique_ptr<PendingCall>> finished_;
   std::vector<ChannelPtr> retired_;
+  size_t refusals_ = 0;  // posted to refuser_
+  // Ends the calls for which gRPC can't start. It starts with the client, because a shortage leaves no thread for it.
+  const std::unique_ptr<Executor> refuser_ = TryStartLoop(nullptr, "quorate-refuse", [] {}).value_or(nullptr);
 };
 
 }  // namespace

@@ -15,9 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
-#include "net/tls_context.h"
 #include "quorate/status.h"
-#include "transport/tcp_rpc_client.h"
 
 namespace quorate::transport {
 namespace {
@@ -70,20 +68,6 @@ std::string TryThreads(size_t count) {
   return error;
 }
 
-class GrpcFallback final : public RpcClient {
- public:
-  explicit GrpcFallback(GrpcRpcClientOptions options) : client_(NewGrpcRpcClient(std::move(options))) {}
-
-  void Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
-            absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) override {
-    if (absl::Status possible = CheckGrpcCanStart(); !possible.ok()) return std::move(done)(std::move(possible));
-    client_->Call(to, method, std::move(payload), timeout, std::move(done));
-  }
-
- private:
-  const std::unique_ptr<RpcClient> client_;
-};
-
 }  // namespace
 
 GrpcInUse::GrpcInUse() { ++grpc_uses; }
@@ -97,14 +81,6 @@ absl::Status CheckGrpcCanStart() {
   return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
                    absl::StrCat("gRPC can't start without ", kGrpcStartDescriptors, " free descriptors and ",
                                 GrpcStartThreads(), " more threads (ulimit -n and -u): ", error));
-}
-
-std::unique_ptr<RpcClient> NewGrpcFallback(GrpcRpcClientOptions options) {
-  return std::make_unique<GrpcFallback>(std::move(options));
-}
-
-absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpOrGrpcRpcClient(const GrpcRpcClientOptions& options) {
-  return NewTcpRpcClient(options, {.tls = net::TlsContext::Of(options.tls)}, NewGrpcFallback(options));
 }
 
 }  // namespace quorate::transport

@@ -8,10 +8,7 @@
 #ifndef QUORATE_LIB_TRANSPORT_GRPC_START_H_
 #define QUORATE_LIB_TRANSPORT_GRPC_START_H_
 
-#include <memory>
-
 #include "absl/status/status.h"
-#include "quorate/transport_adapters.h"
 
 namespace quorate::transport {
 
@@ -27,11 +24,6 @@ class GrpcInUse {
 // Unless gRPC runs, takes as many descriptors and threads as its start needs, and gives them back. Fails with
 // kUnreachable if the process doesn't get them. Another thread can still take them before gRPC does.
 absl::Status CheckGrpcCanStart();
-
-// NewGrpcRpcClient as the fallback of a TCP client: a call fails inside Call if gRPC can't start.
-std::unique_ptr<RpcClient> NewGrpcFallback(GrpcRpcClientOptions options);
-// A TCP client with that fallback.
-absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpOrGrpcRpcClient(const GrpcRpcClientOptions& options);
 
 }  // namespace quorate::transport
 

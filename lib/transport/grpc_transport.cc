@@ -10,10 +10,7 @@ namespace quorate {
 
 std::unique_ptr<GrpcTransport> NewGrpcTransport(GrpcTransportOptions options) {
   transport::PeerTransportParts parts = transport::PartsOf(transport::HubOptionsOf(options), options.listener);
-  const transport::SecurityOf security_of = transport::DialWith(options.tls, options.listener, &parts);
-  parts.opener = transport::NewGrpcStreamOpener(security_of);
-  if (options.prefer_tcp)
-    parts.fallback = std::exchange(parts.opener, transport::NewTcpStreamOpener(security_of, parts.options.executors));
+  parts.opener = transport::NewGrpcStreamOpener(transport::DialWith(options.tls, options.listener, &parts));
   return transport::NewPeerTransport(std::move(parts));
 }
 

@@ -4,6 +4,8 @@
 // All state is in one table under one mutex (Net), shared by all transports that the network made; handlers are looked
 // up under it and called outside. Connections are not objects: "X is connected to peer P" is recomputed by Refresh
 // after every change (somebody started, stopped, or a link was cut), and the difference is what gets reported.
+#include "transport/in_process.h"
+
 #include <algorithm>
 #include <condition_variable>
 #include <cstdint>
@@ -21,6 +23,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/final_error.h"
 #include "base/null_argument.h"
+#include "base/recognizable.h"
 #include "base/voter_check.h"
 #include "quorate/environment.h"
 #include "quorate/limits.h"
@@ -567,7 +570,7 @@ class InProcessTransport final : public Transport {
   const std::shared_ptr<Member> member_;
 };
 
-class InProcessNetworkImpl final : public InProcessNetwork {
+class InProcessNetworkImpl final : public Recognizable<InProcessNetworkImpl, InProcessNetwork> {
  public:
   InProcessNetworkImpl(Executor* executor, Clock* clock)
       : net_(std::make_shared<Net>(executor)), calls_(std::make_shared<transport::InProcessCalls>(executor, clock)) {}
@@ -578,7 +581,7 @@ class InProcessNetworkImpl final : public InProcessNetwork {
     return transport::InProcessCalls::MakeServer(calls_, self);
   }
   std::unique_ptr<RpcClient> MakeRpcClient() override { return transport::InProcessCalls::MakeClient(calls_); }
-  std::unique_ptr<RpcClient> MakeRpcClientAs(const std::string& principal) override {
+  std::unique_ptr<RpcClient> MakeRpcClientAs(const std::string& principal) {
     return transport::InProcessCalls::MakeClient(calls_, principal);
   }
   void SetLink(const std::string& from_address, const std::string& to_address, bool up) override {
@@ -600,6 +603,11 @@ class InProcessNetworkImpl final : public InProcessNetwork {
 std::unique_ptr<InProcessNetwork> InProcessNetwork::Create(Executor* executor, Clock* clock) {
   if (executor == nullptr || clock == nullptr) return nullptr;
   return std::make_unique<InProcessNetworkImpl>(executor, clock);
+}
+
+std::unique_ptr<RpcClient> transport::MakeRpcClientAs(InProcessNetwork& network, const std::string& principal) {
+  InProcessNetworkImpl* const own = InProcessNetworkImpl::Recognize(&network);
+  return own == nullptr ? network.MakeRpcClient() : own->MakeRpcClientAs(principal);
 }
 
 }  // namespace quorate

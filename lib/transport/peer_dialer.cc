@@ -76,7 +76,7 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     if (!inserted && SameAddress(link.endpoint, endpoint)) return;
     link.endpoint = endpoint;
     link.addresses.Reset();
-    link.declined_at.clear();
+    link.was_unanswered = false;
     link.lookup = Link::Lookup::kNone;
     link.cached.clear();
     link.backoff = context_.options.reconnect_backoff_min;
@@ -185,7 +185,7 @@ void PeerDialer::Do(const Work& work) {
   }
   DeliverReports();
   for (const Work::Failure& failure : work.failures) {
-    LogFailure(failure.peer, failure.endpoint, failure.why, /*was_up=*/false);
+    LogFailure(failure.peer, failure.endpoint, failure.why, /*was_up=*/false, /*is_refusal=*/false);
   }
 }
 
@@ -196,7 +196,6 @@ Instant PeerDialer::CollectWork(Instant now, Work* work) {
       wake = std::min(wake, AdvanceWaiting(id, &link, now, work));
       continue;
     }
-    if (link.up && std::exchange(link.doubts_decline, false)) BeginRecheck(id, &link, work);
     if (link.up) continue;
     if (link.attempt_deadline <= now) {
       work->give_up.push_back(link.stream);
@@ -210,45 +209,17 @@ Instant PeerDialer::CollectWork(Instant now, Work* work) {
 
 Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work) {
   if (link->next_attempt > now) return link->next_attempt;
-  const bool was_declined = !link->declined_at.empty();
-  const bool use_fallback = was_declined && link->declined_before;
-  link->declined_before = was_declined;
-  if (!was_declined && !link->addresses.HasNext()) {
+  if (!link->addresses.HasNext()) {
     const Instant later = BeginRound(peer, link, now, work);
     if (!link->addresses.HasNext()) return later;
   }
-  const absl::Duration timeout = context_.options.connect_timeout;
-  const AddressRounds::Try next =
-      was_declined ? AddressRounds::Try{std::exchange(link->declined_at, {}), timeout} : link->addresses.Next(timeout);
-  link->stream = make_stream_({peer, link->endpoint, next.address}, use_fallback);
+  const AddressRounds::Try next = link->addresses.Next(context_.options.connect_timeout);
+  link->stream = make_stream_({peer, link->endpoint, next.address});
   link->attempt_deadline = now + next.patience;
-  link->doubts_decline = use_fallback;
-  link->recheck.reset();
   ++link->attempts;
   outbound_[link->stream.get()] = link->stream;
   work->dial.push_back(link->stream);
   return link->attempt_deadline;
-}
-
-void PeerDialer::BeginRecheck(NodeId peer, Link* link, Work* work) {
-  std::shared_ptr<OutboundStream> stream =
-      make_stream_({peer, link->stream->endpoint(), link->stream->address()}, /*use_fallback=*/false);
-  link->recheck = stream;
-  outbound_[stream.get()] = stream;
-  work->dial.push_back(std::move(stream));
-}
-
-bool PeerDialer::EndRecheck(OutboundStream* stream) {
-  std::shared_ptr<OutboundStream> fallback;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (FindLink(stream) != nullptr) return false;
-    const auto it = links_.find(stream->peer());
-    if (it != links_.end() && it->second.recheck.lock().get() == stream) fallback = it->second.stream;
-  }
-  stream->Cancel();
-  if (fallback != nullptr) fallback->Cancel();
-  return true;
 }
 
 // Starts a new round. The round normally uses a fresh DNS lookup, because the peer may have moved. If the lookup is
@@ -376,11 +347,12 @@ void PeerDialer::DeliverReports() {
   reporting_ = false;
 }
 
-void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up) {
+void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up,
+                            bool is_refusal) {
   // Warn if the link was up, or if the peer refused this node. Otherwise log as info: the peer may still be starting.
   context_.LogThrottled(
-      was_up || IsRefusal(why) ? LogLevel::kWarning : LogLevel::kInfo,
-      absl::StrCat("out ", peer.value(), " ", was_up, IsRefusal(why)),
+      was_up || is_refusal ? LogLevel::kWarning : LogLevel::kInfo,
+      absl::StrCat("out ", peer.value(), " ", was_up, is_refusal),
       absl::StrCat("event=", was_up ? "peer_disconnected" : "peer_unreachable", " peer=", ShownPeer(peer),
                    " address=", endpoint.Address(), " reason=\"", absl::CHexEscape(why.message()), "\""));
 }
@@ -388,7 +360,6 @@ void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::S
 // ---- Stream callbacks ------------------------------------------------------------------------------
 
 void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) {
-  if (EndRecheck(stream)) return;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     Link* link = FindLink(stream);
@@ -400,7 +371,6 @@ void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) 
     link->unreachable = false;
     link->loss_reported = false;
     if (!std::exchange(link->detour, false)) QueueReport(stream->peer(), true);
-    if (link->doubts_decline) Wake();
     UpdateDetours();
     context_.connects.fetch_add(1, std::memory_order_relaxed);
   }
@@ -418,17 +388,14 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
   const bool met_ourselves = peer < kNoNode && stream->met_ourselves();
   bool reported = false;
   bool was_up = false;
+  bool is_refusal = IsRefusal(why);
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     Link* link = FindLink(stream);
-    if (link != nullptr && has_fallback_ && stream->declined() && SameAddress(link->endpoint, stream->endpoint())) {
-      link->declined_at = stream->address();
-      link->next_attempt = net::MonotonicNow();
-      link->stream = nullptr;
-      return RetireStream(stream);
-    }
     if (link != nullptr && !stopping_) {
       was_up = std::exchange(link->up, false);
+      // A process that is ending leaves one attempt unanswered. A port that speaks the other protocol leaves them all.
+      if (std::exchange(link->was_unanswered, stream->unanswered()) && stream->unanswered()) is_refusal = true;
       link->attempt_deadline = Instant::Infinite();
       // The peer counts as unreachable only after all its addresses have failed.
       if (!was_up && !link->addresses.HasNext()) link->unreachable = true;
@@ -437,7 +404,7 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
     }
   }
   DeliverReports();
-  if (!met_ourselves && (reported || IsRefusal(why))) LogFailure(peer, stream->endpoint(), why, was_up);
+  if (!met_ourselves && (reported || is_refusal)) LogFailure(peer, stream->endpoint(), why, was_up, is_refusal);
   if (stream->gave_up()) names_->Doubt(stream->endpoint().host, stream->address());
 
   const std::lock_guard<std::mutex> lock(mutex_);

@@ -26,11 +26,6 @@
 // restarted peer dials this node and sends its hello, which shows that the peer is alive. The link to that peer then
 // skips the rest of its backoff, and reconnects within milliseconds.
 //
-// If a peer declines the preferred protocol (TCP) twice in a row, the dialer tries the fallback protocol (gRPC) at
-// once, without notifying the handler. A process that is ending declines once, and that mustn't start gRPC, which can
-// abort in a shortage. But a proxy whose server is still starting declines again and again. So once the fallback is
-// up, a second stream tries the preferred protocol again. If that works, the link reconnects.
-//
 // Reports go through a queue, so that the handler sees connects and disconnects in order.
 //
 // Thread-safe. The lock is held for look-ups only, never while writing or calling the handler.
@@ -110,11 +105,11 @@ class AddressRounds {
 
 class PeerDialer {
  public:
-  using MakeStream = absl::AnyInvocable<std::shared_ptr<OutboundStream>(DialTarget target, bool use_fallback)>;
+  using MakeStream = absl::AnyInvocable<std::shared_ptr<OutboundStream>(DialTarget target)>;
 
   // `context` and `names` must outlive the dialer.
-  PeerDialer(HubContext* context, net::Names* names, bool has_fallback, MakeStream make_stream)
-      : context_(*context), names_(names), has_fallback_(has_fallback), make_stream_(std::move(make_stream)) {}
+  PeerDialer(HubContext* context, net::Names* names, MakeStream make_stream)
+      : context_(*context), names_(names), make_stream_(std::move(make_stream)) {}
 
   absl::Status Start();
   void SetPeer(NodeId peer, const Endpoint& endpoint);
@@ -143,12 +138,7 @@ class PeerDialer {
     absl::StatusOr<net::Names::Addresses> resolved;
 
     std::shared_ptr<OutboundStream> stream;  // null while waiting
-    // The address at which the peer has just declined the preferred protocol, or empty. The next attempt dials this
-    // address again: with the fallback protocol, if the attempt before was declined too.
-    std::string declined_at;
-    bool declined_before = false;
-    bool doubts_decline = false;            // `stream` uses the fallback, and no recheck has begun
-    std::weak_ptr<OutboundStream> recheck;  // tries the preferred protocol while the fallback is up
+    bool was_unanswered = false;             // as OutboundStream::unanswered, of the last attempt
     bool up = false;
     NodeId leads_to = kNoNode;  // the node at the remote end, while up
     bool unreachable = false;   // the last round ended without a connection
@@ -185,14 +175,11 @@ class PeerDialer {
 
   void Dial();
   void Do(const Work& work);
-  // Returns false if `stream` is a link's own. Any other ends, and a recheck takes its link's fallback along.
-  bool EndRecheck(OutboundStream* stream);
   void OnNameResolved(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& resolved);
-  // The next six methods need mutex_ held. Each returned Instant is the time at which the dialer must check again.
+  // The next five methods need mutex_ held. Each returned Instant is the time at which the dialer must check again.
   Instant CollectWork(Instant now, Work* work);
   Instant AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work);
   Instant BeginRound(NodeId peer, Link* link, Instant now, Work* work);
-  void BeginRecheck(NodeId peer, Link* link, Work* work);
   void NoAddress(NodeId peer, Link* link, const absl::Status& why, Work* work);
   absl::Duration NextDelay(Link* link, bool was_up, Instant now);
 
@@ -203,7 +190,7 @@ class PeerDialer {
   void UpdateDetours();
   // Passes the queued reports to the handler. All calls of this method end before AwaitStop returns.
   void DeliverReports();
-  void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up);
+  void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up, bool is_refusal);
 
   // The next four methods need mutex_ held.
   Link* FindLink(const OutboundStream* stream);
@@ -215,7 +202,6 @@ class PeerDialer {
   // The DNS resolver. Never call it with mutex_ held, because that could deadlock: the resolver holds its own lock
   // while it runs the dialer's callbacks, and those callbacks take mutex_.
   net::Names* const names_;
-  const bool has_fallback_;
   MakeStream make_stream_;
 
   std::mutex mutex_;                  // guards all below

@@ -22,12 +22,9 @@ constexpr size_t kInboundStreamsMax = limits::kObserversMax + limits::kVotersMax
 
 }  // namespace
 
-PeerHub::PeerHub(HubOptions options, StreamOpener* opener, StreamOpener* fallback, net::Names* names)
-    : context_(std::move(options)),
-      opener_(opener),
-      fallback_(fallback),
-      dialer_(&context_, names, fallback != nullptr, [this](DialTarget target, bool use_fallback) {
-        return (use_fallback ? fallback_ : opener_)->Make(shared_from_this(), std::move(target));
+PeerHub::PeerHub(HubOptions options, StreamOpener* opener, net::Names* names)
+    : context_(std::move(options)), opener_(opener), dialer_(&context_, names, [this](DialTarget target) {
+        return opener_->Make(shared_from_this(), std::move(target));
       }) {}
 
 PeerHub::~PeerHub() { Stop(); }
@@ -41,10 +38,7 @@ absl::Status PeerHub::Start(const TransportIdentity& identity, PeerHandler* hand
   // Only the first Stop joins the dialer's thread, so no thread may start after it.
   if (stopping_) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the transport was stopped before");
   if (!context_.options.problem.ok()) return context_.options.problem;
-  for (StreamOpener* opener : {opener_, fallback_}) {
-    if (opener == nullptr) continue;
-    if (absl::Status started = opener->Start(); !started.ok()) return started;
-  }
+  if (absl::Status started = opener_->Start(); !started.ok()) return started;
   context_.identity = identity;
   context_.handler = handler;
   started_ = true;

@@ -29,8 +29,8 @@ class StreamOpener;
 
 class PeerHub : public std::enable_shared_from_this<PeerHub> {
  public:
-  // The pointers stay valid until Stop has returned. `fallback` may be null.
-  PeerHub(HubOptions options, StreamOpener* opener, StreamOpener* fallback, net::Names* names);
+  // The pointers stay valid until Stop has returned.
+  PeerHub(HubOptions options, StreamOpener* opener, net::Names* names);
   ~PeerHub();
 
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler);
@@ -76,7 +76,6 @@ class PeerHub : public std::enable_shared_from_this<PeerHub> {
 
   HubContext context_;
   StreamOpener* const opener_;
-  StreamOpener* const fallback_;
   PeerDialer dialer_;
 
   mutable std::mutex mutex_;          // guards all below

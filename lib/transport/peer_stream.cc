@@ -68,17 +68,17 @@ void OutboundStream::DeliverPart(size_t bytes) {
   if (greeted_) hub_->OnMessagePart(ends_.remote, /*is_response=*/true, bytes);
 }
 
-void OutboundStream::End(absl::Status why, bool declined) {
+void OutboundStream::End(absl::Status why, absl::string_view silence) {
   // The hub's reference to this stream, and ours to the hub, may be the last ones.
   const std::shared_ptr<PeerHub> hub = hub_;
   if (!refusal_.ok()) {
     why = refusal_;
   } else if (gave_up()) {
-    why = MakeError(Reason::kUnreachable, Outcome::kNotApplied,
-                    absl::StrCat("no answer from ", Where(), " within the connect timeout"));
-  } else {
-    declined_ = declined;
+    why = MakeError(
+        Reason::kUnreachable, Outcome::kNotApplied,
+        absl::StrCat("no answer from ", Where(), " within the connect timeout", silence.empty() ? "" : ": ", silence));
   }
+  unanswered_ = !silence.empty();
   hub->dialer().OnOutboundDone(this, why);
 }
 

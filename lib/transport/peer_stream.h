@@ -66,8 +66,8 @@ class OutboundStream : public PeerStream {
   [[nodiscard]] bool gave_up() const { return gave_up_.load(); }
   // The next two are final when the stream has ended. The address led back to this very process.
   [[nodiscard]] bool met_ourselves() const { return met_ourselves_; }
-  // The other side accepted the connection, but doesn't speak this stream's protocol.
-  [[nodiscard]] bool declined() const { return declined_; }
+  // The other side accepted the connection, but sent nothing in this stream's protocol.
+  [[nodiscard]] bool unanswered() const { return unanswered_; }
 
  protected:
   [[nodiscard]] PeerFrame OwnHello() const;
@@ -75,8 +75,8 @@ class OutboundStream : public PeerStream {
   bool AcceptHello(absl::string_view bytes);
   void Deliver(absl::StatusOr<Message>&& message);
   void DeliverPart(size_t bytes);
-  // May destroy the stream.
-  void End(absl::Status why, bool declined = false);
+  // May destroy the stream. If it was unanswered(), `silence` says what the cause may be.
+  void End(absl::Status why, absl::string_view silence = "");
   // For people: the endpoint, and which of its addresses was tried.
   [[nodiscard]] std::string Where() const;
 
@@ -85,7 +85,7 @@ class OutboundStream : public PeerStream {
   const DialTarget target_;
   std::atomic<bool> gave_up_{false};
   bool met_ourselves_ = false;
-  bool declined_ = false;
+  bool unanswered_ = false;
   absl::Status refusal_;  // why our side didn't want the connection
 };
 

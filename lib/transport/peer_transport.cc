@@ -1,9 +1,9 @@
 // PeerTransport is the Transport that applications see. It delegates all work to a PeerHub, which sends and receives
 // the Raft messages.
 //
-// PeerTransport also owns the StreamOpeners, which create the outbound streams. An opener may run its streams on a
+// PeerTransport also owns the StreamOpener, which creates the outbound streams. An opener may run its streams on a
 // thread of its own, and must not be destroyed on that thread. Each stream holds a shared_ptr to the hub, so the hub's
-// destructor may run on an opener's thread. The hub therefore can't own the openers.
+// destructor may run on an opener's thread. The hub therefore can't own the opener.
 #include <memory>
 #include <utility>
 
@@ -18,8 +18,7 @@ class PeerTransport final : public GrpcTransport {
  public:
   explicit PeerTransport(PeerTransportParts parts)
       : opener_(std::move(parts.opener)),
-        fallback_(std::move(parts.fallback)),
-        hub_(std::make_shared<PeerHub>(std::move(parts.options), opener_.get(), fallback_.get(), parts.names)) {
+        hub_(std::make_shared<PeerHub>(std::move(parts.options), opener_.get(), parts.names)) {
     for (const std::shared_ptr<PeerDoor>& door : parts.doors) door->Add(hub_);
   }
   ~PeerTransport() override { hub_->Stop(); }
@@ -37,7 +36,6 @@ class PeerTransport final : public GrpcTransport {
 
  private:
   const std::unique_ptr<StreamOpener> opener_;
-  const std::unique_ptr<StreamOpener> fallback_;
   const std::shared_ptr<PeerHub> hub_;
 };
 

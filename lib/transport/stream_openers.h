@@ -1,7 +1,7 @@
 // File: transport/stream_openers.h
 //
 // A StreamOpener opens a transport's streams to its peers, over either TCP or gRPC. NewPeerTransport builds a Transport
-// from openers.
+// from an opener.
 #ifndef QUORATE_LIB_TRANSPORT_STREAM_OPENERS_H_
 #define QUORATE_LIB_TRANSPORT_STREAM_OPENERS_H_
 
@@ -49,9 +49,6 @@ struct PeerTransportParts {
   HubOptions options = {};
   std::vector<std::shared_ptr<PeerDoor>> doors = {};  // one for each port on which peers reach this transport
   std::unique_ptr<StreamOpener> opener = {};
-  // Each connection attempt uses `opener` first. If the peer declines that opener's protocol, the transport tries
-  // `fallback` at once.
-  std::unique_ptr<StreamOpener> fallback = {};
   net::Names* names = net::Names::System();  // the DNS resolver; must outlive the transport
 };
 std::unique_ptr<GrpcTransport> NewPeerTransport(PeerTransportParts parts);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "net/monotonic.h"
 #include "quorate/status.h"
@@ -45,7 +46,9 @@ void TcpClient::Resume() {
 void TcpClient::Begin(absl::Duration timeout) {
   if (!why_.ok()) return End();
   timer_ = thread_->PostAt(net::MonotonicNow() + timeout, [self = shared_from_this()] {
-    self->Fail(Cause::kBroken, "no response within the connect timeout");
+    std::string why = "no response within the connect timeout";
+    if (self->is_unanswered()) absl::StrAppend(&why, ": the server may be frozen, ", kMaySpeakOnlyGrpc);
+    self->Fail(Cause::kBroken, why);
   });
   Endpoint to = target_.endpoint;
   if (!target_.address.empty()) to.host = target_.address;
@@ -59,8 +62,13 @@ void TcpClient::Begin(absl::Duration timeout) {
 
 void TcpClient::OnDialled(net::Dialled dialled) {
   dial_ = nullptr;
-  reached_ = dialled.reached;
   if (!dialled.status.ok()) {
+    // A proxy for gRPC sends this alert to a client that doesn't offer HTTP/2.
+    if (absl::StrContains(dialled.status.message(), "no application protocol")) {
+      dialled.status = MakeError(
+          Reason::kUnreachable, Outcome::kNotApplied,
+          absl::StrCat(dialled.status.message(), ": the server may belong to another service, ", kMaySpeakOnlyGrpc));
+    }
     Fail(dialled.tls_failed ? Cause::kRejected : Cause::kBroken, dialled.status);
     return End();
   }
@@ -74,7 +82,6 @@ void TcpClient::OnDialled(net::Dialled dialled) {
                                    {.frame_bytes_max = kEarlyFrameBytesMax, .resets_if_abandoned = resets});
   stream_->Start(shared_from_this(), "");
   SendOpen(Preamble(target_.purpose));
-  user_->OnPreambleSent();
 }
 
 // ---- The login -------------------------------------------------------------------------------------
@@ -205,8 +212,8 @@ void TcpClient::OnClosed(absl::Status why) {
   if (absl::IsUnauthenticated(why)) {
     Fail(Cause::kRejected, why.message());
   } else if (!heard_) {
-    Fail(Cause::kDeclined,
-         "the server closed the connection: it may be full or stopping, require TLS, or speak only gRPC");
+    Fail(Cause::kBroken, absl::StrCat("the server closed the connection: it may be full or stopping, require TLS, ",
+                                      kMaySpeakOnlyGrpc));
   } else {
     Fail(Cause::kBroken, why.ok() ? "the other side closed it" : why.message());
   }

@@ -21,6 +21,12 @@
 
 namespace quorate::transport {
 
+// A proxy for gRPC closes the connection or stays silent, just as a server does that is full or frozen. So the errors
+// of both cases end with this.
+inline constexpr absl::string_view kMaySpeakOnlyGrpc =
+    "or speak only gRPC, as a proxy for gRPC does. In that case set use_grpc, or on a node "
+    "quorate.peer.tcp.enable=false";
+
 class TcpClient final : public net::FrameReceiver, public std::enable_shared_from_this<TcpClient> {
  public:
   struct Target {
@@ -31,7 +37,6 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   };
   enum class Cause : uint8_t {
     kBroken,    // the dial failed, the server timed out, or the connection broke
-    kDeclined,  // the server closed the connection without sending a valid frame, or spoke another protocol
     kRejected,  // the server responded, but TLS or the login failed; an operator must fix the configuration
     kRefused,   // the server ended an accepted connection with an error; `why` is that error
   };
@@ -45,7 +50,6 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
     virtual void OnEnd(Cause cause, absl::Status why) = 0;
     virtual void OnFramePart(size_t /*bytes*/) {}  // as in net::FrameReceiver
     virtual void OnDrained() {}                    // likewise
-    virtual void OnPreambleSent() {}
 
    protected:
     ~User() = default;
@@ -64,8 +68,8 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   // Call Pause inside OnFrame. No frame comes until Resume, which any thread may call before OnEnd.
   void Pause() { paused_ = true; }
   void Resume();
-  // Whether a server has accepted the connection, and hasn't sent a frame of this protocol. Only on the I/O thread.
-  [[nodiscard]] bool is_unanswered() const { return reached_ && !heard_; }
+  // Whether the dial has succeeded, and the server hasn't sent a frame of this protocol. Only on the I/O thread.
+  [[nodiscard]] bool is_unanswered() const { return stream_ != nullptr && !heard_; }
 
  private:
   bool OnFrame(net::Frame frame, net::BudgetShare share) override;
@@ -97,7 +101,6 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   std::unique_ptr<security::SaslClient> login_;  // set during a login
   bool opening_ = false;                         // kOpen was sent, and kAccept hasn't arrived yet
   bool heard_ = false;                           // the server has shown that it speaks this protocol
-  bool reached_ = false;
   bool ready_ = false;
   bool paused_ = false;
   uint64_t received_bytes_ = 0;  // the stream's byte count at the last liveness check

@@ -16,7 +16,7 @@
 namespace quorate {
 namespace {
 
-class TcpListenerImpl final : public TcpListener {
+class TcpListenerImpl final : public transport::OwnListener {
  public:
   explicit TcpListenerImpl(const TcpListenerOptions& options) : server_(options) {}
   ~TcpListenerImpl() override { Stop(absl::ZeroDuration()); }
@@ -53,11 +53,9 @@ class TcpListenerImpl final : public TcpListener {
   }
   [[nodiscard]] uint16_t port() const override { return loop_->port(); }
   [[nodiscard]] Counters counters() const override { return transport::CountersOf(*loop_); }
-  bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override {
-    loop_->ServeKafka(std::move(handler));
-    return true;
-  }
-  transport::TcpServer* tcp_server() override { return &server_; }
+  void ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override { loop_->ServeKafka(std::move(handler)); }
+  net::AcceptLoop& accept_loop() override { return *loop_; }
+  transport::TcpServer& tcp_server() override { return server_; }
 
  private:
   std::map<std::string, RpcHandler> handlers_;
@@ -70,10 +68,6 @@ class TcpListenerImpl final : public TcpListener {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<TcpListener>> TcpListener::Create(TcpListenerOptions options) {
-  if (!options.serve_tcp) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "serve_tcp must be true for a listener without gRPC");
-  }
   auto listener = std::make_unique<TcpListenerImpl>(options);
   if (absl::Status bound = listener->Bind(options); !bound.ok()) return bound;
   return std::unique_ptr<TcpListener>(std::move(listener));
@@ -89,7 +83,7 @@ std::unique_ptr<TcpTransport> NewTcpTransport(TcpTransportOptions options) {
 absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options) {
   transport::DialSecurity security{.tls = net::TlsContext::Of(options.tls)};
   if (security.tls != nullptr && !security.tls->status().ok()) return security.tls->status();
-  return transport::NewTcpRpcClient(options, std::move(security), nullptr);
+  return transport::NewTcpRpcClient(options, std::move(security));
 }
 
 namespace transport {
@@ -118,25 +112,25 @@ TcpListener::Counters CountersOf(const net::AcceptLoop& loop) {
 }
 
 void HandleStream(TcpListener* listener, std::string method, ByteStreamFactory factory) {
-  listener->tcp_server()->HandleStream(std::move(method), std::move(factory));
+  ServerOf(*listener).HandleStream(std::move(method), std::move(factory));
 }
 
 bool HandlesStream(TcpListener* listener, const std::string& method) {
-  return listener->tcp_server()->FindStream(method) != nullptr;
+  return ServerOf(*listener).FindStream(method) != nullptr;
 }
 
 PeerTransportParts PartsOf(HubOptions options, TcpListener* listener) {
   PeerTransportParts parts;
   parts.options = std::move(options);
   if (listener == nullptr) return parts;
-  parts.doors = {listener->tcp_server()->door()};
-  parts.options.executors = listener->tcp_server()->executors();
+  parts.doors = {ServerOf(*listener).door()};
+  parts.options.executors = ServerOf(*listener).executors();
   return parts;
 }
 
 std::shared_ptr<net::TlsContext> OutgoingTls(const std::optional<TlsOptions>& tls, TcpListener* listener,
                                              std::shared_ptr<LogSink> log_sink) {
-  if (!tls.has_value() && listener != nullptr) return listener->tcp_server()->tls();
+  if (!tls.has_value() && listener != nullptr) return ServerOf(*listener).tls();
   return net::TlsContext::Of(tls, std::move(log_sink));
 }
 

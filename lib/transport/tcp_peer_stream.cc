@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "transport/stream_openers.h"
@@ -24,7 +25,6 @@ class TcpOutboundStream final : public OutboundStream, private TcpClient::User {
  public:
   TcpOutboundStream(std::shared_ptr<PeerHub> hub, DialTarget target, net::IoThread* thread, DialSecurity security)
       : OutboundStream(std::move(hub), std::move(target)),
-        may_fall_back_(security.login == nullptr),
         client_(std::make_shared<TcpClient>(
             thread, TcpClient::Target{endpoint(), address(), TcpPurpose::kPeer, std::move(security)},
             static_cast<TcpClient::User*>(this))) {}
@@ -50,10 +50,10 @@ class TcpOutboundStream final : public OutboundStream, private TcpClient::User {
   void OnEnd(TcpClient::Cause cause, absl::Status why) override {
     closed_ = true;
     if (cause == TcpClient::Cause::kRejected) why = MakeError(Reason::kRefused, Outcome::kNotApplied, why.message());
-    End(std::move(why), cause == TcpClient::Cause::kDeclined && may_fall_back_);
+    End(std::move(why),
+        client_->is_unanswered() ? absl::StrCat("the server may be frozen, ", kMaySpeakOnlyGrpc) : std::string());
   }
 
-  const bool may_fall_back_;  // whether the dialer may retry over gRPC; false with SASL, which gRPC lacks
   const std::shared_ptr<TcpClient> client_;
   std::atomic<bool> closed_{false};
 };

@@ -1,6 +1,5 @@
 // A channel is one TCP connection to a server, together with the calls on that connection. A frame is one message on
-// the connection. If a server declines quorate's TCP protocol, the calls to that server go through the fallback. The
-// fallback is an optional second client that uses another protocol, such as gRPC.
+// the connection.
 #include "transport/tcp_rpc_client.h"
 
 #include <algorithm>
@@ -15,7 +14,7 @@
 #include "net/monotonic.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "transport/tcp_negotiation.h"
+#include "transport/tcp_client.h"
 #include "transport/wrong_node.h"
 
 namespace quorate::transport {
@@ -32,14 +31,13 @@ absl::Status ClientGone(Outcome outcome) {
 
 class TcpRpcClient final : public RpcClient {
  public:
-  TcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security, std::unique_ptr<RpcClient> fallback,
-               std::shared_ptr<net::IoThread> thread, absl::Duration idle_max)
+  TcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security, std::shared_ptr<net::IoThread> thread,
+               absl::Duration idle_max)
       : connect_timeout_(options.connect_timeout),
         idle_max_(idle_max),
         timeout_max_(std::clamp(options.call_timeout_max, absl::Milliseconds(1), kWireTimeoutMax)),
         channels_max_(options.channels_max),
         security_(std::move(security)),
-        fallback_(std::move(fallback)),
         thread_(std::move(thread)) {}
   ~TcpRpcClient() override;
 
@@ -63,9 +61,8 @@ class TcpRpcClient final : public RpcClient {
   absl::Status Admit(Request* request);
   void Finish(Request request, absl::StatusOr<std::string> result);
 
-  // These five methods run on the I/O thread.
+  // These four methods run on the I/O thread.
   void Dispatch(Request request);
-  void CallFallback(Request request);
   void CloseIdlestChannel();
   void Stop();
   void NoteIfStopped();
@@ -76,18 +73,16 @@ class TcpRpcClient final : public RpcClient {
   const size_t channels_max_;
   const DialSecurity security_;
 
-  // Only the I/O thread uses these five members.
-  std::unique_ptr<RpcClient> fallback_;  // may be null
+  // Only the I/O thread uses these three members.
   bool stopping_ = false;
   std::map<std::string, Channel*> by_address_;                   // the channels that take new calls
   std::map<const Channel*, std::unique_ptr<Channel>> channels_;  // all channels, until their connections end
-  DecliningServers declining_;
 
   Mutex mutex_;
   CondVar changed_;
   size_t calls_ QUORATE_GUARDED_BY(mutex_) = 0;
   size_t bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
-  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;  // no channel is left, and the fallback gets no further call
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;  // no channel is left
 
   const std::shared_ptr<net::IoThread> thread_;  // declared last, so the thread is joined first
 };
@@ -98,18 +93,17 @@ class TcpRpcClient::Channel final : private TcpClient::User {
  public:
   Channel(TcpRpcClient* owner, const Endpoint& to)
       : owner_(*owner),
-        to_(to),
         address_(to.Address()),
-        connection_(std::make_shared<TcpNegotiation>(
-            owner_.thread_.get(), TcpClient::Target{to, "", TcpPurpose::kCalls, owner_.security_},
-            owner_.fallback_ != nullptr, static_cast<TcpClient::User*>(this))) {
+        connection_(std::make_shared<TcpClient>(owner_.thread_.get(),
+                                                TcpClient::Target{to, "", TcpPurpose::kCalls, owner_.security_},
+                                                static_cast<TcpClient::User*>(this))) {
     connection_->Start(owner_.connect_timeout_);
   }
 
   void Add(Request request) {
     // Refuse the call if the connection has too many unsent bytes. The limit in Admit isn't enough. Admit stops
     // counting a call when the call times out, but the call's request may still be in the connection's send queue.
-    if (ready_ && connection_->client().stream().unsent_bytes() > kClientBytesMax) {
+    if (ready_ && connection_->stream().unsent_bytes() > kClientBytesMax) {
       return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                                          absl::StrCat(address_, " isn't reading requests")));
     }
@@ -133,7 +127,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
   void Send(uint64_t id, Request* request) {
     const absl::Duration left = request->deadline - net::MonotonicNow();
-    connection_->client().stream().Send(EncodeRequest(id, left, request->method, std::move(request->payload)));
+    connection_->stream().Send(EncodeRequest(id, left, request->method, std::move(request->payload)));
   }
   std::optional<Request> Take(uint64_t id) {
     auto node = calls_.extract(id);
@@ -181,10 +175,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   void OnEnd(TcpClient::Cause cause, absl::Status why) override {
     Retire();
     CancelIdleTimer();
-    const bool falls_back = cause == TcpClient::Cause::kDeclined && !owner_.stopping_;
-    if (falls_back) {
-      owner_.declining_.Add(to_);
-    } else if (owner_.stopping_) {
+    if (owner_.stopping_) {
       why = ClientGone(ready_ ? Outcome::kUnknown : Outcome::kNotApplied);
     } else if (cause == TcpClient::Cause::kRefused) {
       why = MakeError(Reason::kUnreachable, Outcome::kUnknown,
@@ -192,7 +183,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
     }
     for (auto& [id, request] : calls_) {
       owner_.thread_->Cancel(request.timer);
-      falls_back ? owner_.CallFallback(std::move(request)) : owner_.Finish(std::move(request), why);
+      owner_.Finish(std::move(request), why);
     }
     TcpRpcClient& owner = owner_;
     owner.channels_.erase(this);
@@ -200,9 +191,8 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
 
   TcpRpcClient& owner_;
-  const Endpoint to_;
   const std::string address_;
-  const std::shared_ptr<TcpNegotiation> connection_;
+  const std::shared_ptr<TcpClient> connection_;
   const Instant opened_ = net::MonotonicNow();
   bool ready_ = false;
   bool retired_ = false;
@@ -215,11 +205,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
 TcpRpcClient::~TcpRpcClient() {
   thread_->Post([this] { Stop(); });
   RelockableLock lock(mutex_);
-  while (!stopped_) changed_.Wait(mutex_);
-  lock.Unlock();
-  fallback_ = nullptr;  // the fallback's destructor ends its remaining calls
-  lock.Lock();
-  while (calls_ > 0) changed_.Wait(mutex_);
+  while (!stopped_ || calls_ > 0) changed_.Wait(mutex_);
   lock.Unlock();
   // The thread may be shared, and then outlives the tasks that still point to this object.
   Awaited<bool> passed;
@@ -267,7 +253,6 @@ void TcpRpcClient::Finish(Request request, absl::StatusOr<std::string> result) {
 
 void TcpRpcClient::Dispatch(Request request) {
   if (stopping_) return Finish(std::move(request), ClientGone(Outcome::kNotApplied));
-  if (declining_.Contains(request.to)) return CallFallback(std::move(request));
   const std::string address = request.to.Address();
   auto found = by_address_.find(address);
   if (found == by_address_.end()) {
@@ -277,19 +262,6 @@ void TcpRpcClient::Dispatch(Request request) {
     channels_.emplace(found->second, std::move(channel));
   }
   found->second->Add(std::move(request));
-}
-
-void TcpRpcClient::CallFallback(Request request) {
-  const Endpoint to = request.to;
-  const std::string method = request.method;
-  std::string payload = std::move(request.payload);
-  const absl::Duration left = std::max(request.deadline - net::MonotonicNow(), absl::Milliseconds(1));
-  fallback_->Call(to, method, std::move(payload), left,
-                  [this, request = std::move(request)](absl::StatusOr<std::string> result) mutable {
-                    if (ReasonOf(result.status()) == Reason::kUnreachable)
-                      thread_->Post([this, to = request.to] { declining_.Remove(to); });
-                    Finish(std::move(request), std::move(result));
-                  });
 }
 
 void TcpRpcClient::CloseIdlestChannel() {
@@ -315,18 +287,15 @@ void TcpRpcClient::NoteIfStopped() {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security,
-                                                           std::unique_ptr<RpcClient> fallback) {
+absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security) {
   absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start("quorate-rpc");
   if (!thread.ok()) return thread.status();
-  return NewTcpRpcClientOn(*std::move(thread), options, std::move(security), std::move(fallback));
+  return NewTcpRpcClientOn(*std::move(thread), options, std::move(security));
 }
 
 std::unique_ptr<RpcClient> NewTcpRpcClientOn(std::shared_ptr<net::IoThread> thread, const TcpRpcClientOptions& options,
-                                             DialSecurity security, std::unique_ptr<RpcClient> fallback,
-                                             absl::Duration idle_max) {
-  if (security.login != nullptr) fallback = nullptr;  // gRPC can't perform a SASL login
-  return std::make_unique<TcpRpcClient>(options, std::move(security), std::move(fallback), std::move(thread), idle_max);
+                                             DialSecurity security, absl::Duration idle_max) {
+  return std::make_unique<TcpRpcClient>(options, std::move(security), std::move(thread), idle_max);
 }
 
 }  // namespace quorate::transport

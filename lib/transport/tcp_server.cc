@@ -323,7 +323,6 @@ TcpServer::TcpServer(const TcpListenerOptions& options)
       guard_(door_->refuses_anonymous()),
       calls_(std::make_shared<TcpServedCalls>(options.call_timeout_max)),
       login_{.timeout = options.handshake_timeout},
-      enabled_(options.serve_tcp),
       executors_(options.executors) {}
 
 TcpServer::~TcpServer() {

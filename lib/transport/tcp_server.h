@@ -122,8 +122,7 @@ class TcpServer {
   [[nodiscard]] const ByteStreamFactory* FindStream(absl::string_view method) const;
   // Requires a SASL login. The port then refuses gRPC, which doesn't support SASL.
   void RequireLogin(Login login) { login_ = std::move(login); }
-  // Makes the server close every new connection at once. To clients, the server then looks like an older release
-  // without this protocol.
+  // Makes the server close every new connection at once, for a port that nobody calls by this protocol.
   void Disable() { enabled_ = false; }
   [[nodiscard]] bool requires_login() const { return login_.accounts != nullptr; }
   // Null on a plain port.
@@ -182,7 +181,7 @@ class TcpServer {
   const std::shared_ptr<ResponseBudget> responses_ =
       std::make_shared<ResponseBudget>(MemoryBudget::OfProcess().responses(), /*files_max=*/0);
   Login login_;
-  bool enabled_;
+  bool enabled_ = true;
   ExecutorFactory* const executors_;
   net::LogThrottle throttle_{absl::Seconds(10)};
   Lane peer_lane_;

@@ -9,19 +9,17 @@
 #include "base/mutex.h"
 #include "quorate/status.h"
 #include "transport/tcp_byte_stream.h"
-#include "transport/tcp_negotiation.h"
+#include "transport/tcp_client.h"
 
 namespace quorate::transport {
 namespace {
 
 class TcpStreamClient final : public ByteStreamClient {
  public:
-  TcpStreamClient(std::shared_ptr<net::IoThread> thread, DialSecurity security,
-                  std::unique_ptr<ByteStreamClient> fallback, StreamCaller caller)
+  TcpStreamClient(std::shared_ptr<net::IoThread> thread, DialSecurity security, StreamCaller caller)
       : purpose_(caller == StreamCaller::kNode ? TcpPurpose::kNodeStream : TcpPurpose::kStream),
         thread_(std::move(thread)),
-        security_(std::move(security)),
-        fallback_(std::move(fallback)) {}
+        security_(std::move(security)) {}
   ~TcpStreamClient() override;
 
   void Open(const Endpoint& to, absl::string_view method, absl::Duration connect_timeout,
@@ -37,13 +35,10 @@ class TcpStreamClient final : public ByteStreamClient {
   Mutex mutex_;
   CondVar none_left_;
   std::set<std::shared_ptr<Stream>> streams_ QUORATE_GUARDED_BY(mutex_);
-  DecliningServers declining_ QUORATE_GUARDED_BY(mutex_);
-
-  const std::unique_ptr<ByteStreamClient> fallback_;
 };
 
-// What the handler has in hand. It holds the first message back until the protocol is known, and then stands between
-// the handler and the stream of that protocol, which is called the carrier.
+// What the handler has in hand. It holds the first message back until the server has accepted the connection, and then
+// stands between the handler and the connection's stream, which is called the carrier.
 class TcpStreamClient::Stream final : public ByteStream,
                                       public ByteStreamHandler,
                                       private TcpClient::User,
@@ -56,11 +51,10 @@ class TcpStreamClient::Stream final : public ByteStream,
   }
 
   // Runs on the I/O thread.
-  void Begin(bool has_declined) {
-    if (has_declined) return FallBack();
-    connection_ = std::make_shared<TcpNegotiation>(owner_.thread_.get(),
-                                                   TcpClient::Target{to_, "", owner_.purpose_, owner_.security_},
-                                                   owner_.fallback_ != nullptr, static_cast<TcpClient::User*>(this));
+  void Begin() {
+    connection_ =
+        std::make_shared<TcpClient>(owner_.thread_.get(), TcpClient::Target{to_, "", owner_.purpose_, owner_.security_},
+                                    static_cast<TcpClient::User*>(this));
     connection_->Start(connect_timeout_);
     const MutexLock lock(mutex_);
     if (is_cancelled_) connection_->Close("the caller closed it");
@@ -96,7 +90,7 @@ class TcpStreamClient::Stream final : public ByteStream,
  private:
   // ---- The connection's calls, on the I/O thread ----
   void OnReady() override {
-    TcpClient& client = connection_->client();
+    TcpClient& client = *connection_;
     framed_ = std::make_shared<TcpByteStream>(TcpByteStream::Connection{
         owner_.thread_.get(), client.stream().shared_from_this(), [&client] { client.Resume(); }});
     framed_->Start(shared_from_this());
@@ -110,45 +104,22 @@ class TcpStreamClient::Stream final : public ByteStream,
   }
   bool OnFrame(FrameType type, net::Frame body) override {
     if (type != FrameType::kMessage) return false;
-    if (!framed_->OnMessage(body.bytes)) connection_->client().Pause();
+    if (!framed_->OnMessage(body.bytes)) connection_->Pause();
     return true;
   }
   void OnDrained() override {
     if (framed_ != nullptr) framed_->OnDrained();
   }
-  void OnEnd(TcpClient::Cause cause, absl::Status why) override {
-    const std::shared_ptr<TcpNegotiation> connection = std::move(connection_);
-    if (cause == TcpClient::Cause::kDeclined) {
-      RelockableLock lock(owner_.mutex_);
-      owner_.declining_.Add(to_);
-      lock.Unlock();
-      return FallBack();
+  void OnEnd(TcpClient::Cause /*cause*/, absl::Status why) override {
+    const std::shared_ptr<TcpClient> connection = std::move(connection_);
+    if (framed_ == nullptr) {
+      OnReadsEnded();
+      return OnEnd(why);
     }
-    if (framed_ == nullptr) return EndUncarried(why);
     if (!DetailOf(why).has_value())
       why = absl::Status(why.code(), absl::StrCat(to_.Address(), " refused ", method_, ": ", why.message()));
     framed_->OnClosed();
     framed_->Finish(why);
-  }
-
-  // The lock keeps the carrier from ending, and so from being destroyed, before it has got the first message.
-  void FallBack() {
-    RelockableLock lock(mutex_);
-    if (is_cancelled_) {
-      lock.Unlock();
-      return EndUncarried(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "the caller closed the stream"));
-    }
-    ByteStream* carrier = nullptr;
-    owner_.fallback_->Open(to_, method_, connect_timeout_, [this, &carrier](ByteStream* opened) {
-      carrier = opened;
-      return shared_from_this();
-    });
-    carrier_ = carrier;
-    if (held_.has_value() && carrier->Write(*std::move(held_))) held_.reset();
-  }
-  void EndUncarried(const absl::Status& why) {
-    OnReadsEnded();
-    OnEnd(why);
   }
 
   // ---- The carrier's calls ----
@@ -160,15 +131,8 @@ class TcpStreamClient::Stream final : public ByteStream,
     RelockableLock lock(mutex_);
     is_over_ = true;
     const bool owes_written = held_.has_value();
-    const Reason reason = ReasonOf(status);
-    const bool has_lost_server = !is_cancelled_ && (reason == Reason::kUnreachable || reason == Reason::kShuttingDown);
     lock.Unlock();
     if (owes_written) handler_->OnWritten(false);
-    if (has_lost_server) {
-      // Every restart ends a stream, so an upgraded server gets the next one over TCP.
-      const MutexLock owner_lock(owner_.mutex_);
-      owner_.declining_.Remove(to_);
-    }
     handler_->OnEnd(status);
     handler_ = nullptr;
     const MutexLock owner_lock(owner_.mutex_);
@@ -183,7 +147,7 @@ class TcpStreamClient::Stream final : public ByteStream,
   std::shared_ptr<ByteStreamHandler> handler_;  // until the end
 
   // Only the I/O thread uses these two.
-  std::shared_ptr<TcpNegotiation> connection_;  // until it has ended
+  std::shared_ptr<TcpClient> connection_;  // until it has ended
   std::shared_ptr<TcpByteStream> framed_;
 
   Mutex mutex_;
@@ -208,14 +172,14 @@ void TcpStreamClient::Open(const Endpoint& to, absl::string_view method, absl::D
   const auto stream = std::make_shared<Stream>(this, to, method, connect_timeout, factory);
   const MutexLock lock(mutex_);
   streams_.insert(stream);
-  thread_->Post([stream, has_declined = declining_.Contains(to)] { stream->Begin(has_declined); });
+  thread_->Post([stream] { stream->Begin(); });
 }
 
 }  // namespace
 
 std::unique_ptr<ByteStreamClient> NewTcpStreamClient(std::shared_ptr<net::IoThread> thread, DialSecurity security,
-                                                     std::unique_ptr<ByteStreamClient> fallback, StreamCaller caller) {
-  return std::make_unique<TcpStreamClient>(std::move(thread), std::move(security), std::move(fallback), caller);
+                                                     StreamCaller caller) {
+  return std::make_unique<TcpStreamClient>(std::move(thread), std::move(security), caller);
 }
 
 }  // namespace quorate::transport

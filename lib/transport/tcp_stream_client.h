@@ -16,11 +16,8 @@ namespace quorate::transport {
 // A full port still takes a node's stream.
 enum class StreamCaller : uint8_t { kClient, kNode };
 
-// If a server declines the stream (tcp_negotiation.h), `fallback` carries it, unnoticed by its handler. That is safe,
-// because nothing has been sent yet. `fallback` may be null, and must be as secure as `security`. It must not call a
-// handler from inside Open or Write. Don't destroy the client on `thread`.
+// Don't destroy the client on `thread`.
 std::unique_ptr<ByteStreamClient> NewTcpStreamClient(std::shared_ptr<net::IoThread> thread, DialSecurity security,
-                                                     std::unique_ptr<ByteStreamClient> fallback,
                                                      StreamCaller caller = StreamCaller::kClient);
 
 }  // namespace quorate::transport

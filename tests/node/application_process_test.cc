@@ -1,4 +1,5 @@
-// Tests that quorate's threads don't receive the application's signals, and that null arguments cause errors.
+// Tests that quorate's threads don't receive the application's signals, that gRPC's start only on request, and that
+// null arguments cause errors.
 #include <signal.h>
 #include <unistd.h>
 
@@ -8,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "quorate/admin_client.h"
 #include "quorate/blocking.h"
 #include "quorate/cluster_name.h"
@@ -23,9 +25,12 @@
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorate/test_cluster.h"
+#include "quorate/test_quorum.h"
 #include "support/catch.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
+#include "support/wait.h"
 
 namespace quorate {
 namespace {
@@ -61,7 +66,8 @@ TEST_CASE("No thread of a running node, quorum member or client receives the app
   {
     const auto port = static_cast<uint16_t>(testing::FreePorts(1).at(0));
     const Endpoint address{"CONTROLLER", "localhost", port};
-    const auto client = ProposalClient::Create({.servers = {address}}).value();
+    // With use_grpc, gRPC's threads start too.
+    const auto client = ProposalClient::Create({.servers = {address}, .use_grpc = true}).value();
     client->Read("", absl::Milliseconds(1), nullptr);
 
     IdleMachine machine;
@@ -70,7 +76,6 @@ TEST_CASE("No thread of a running node, quorum member or client receives the app
     options.storage.path = root / "member";
     options.format_if_empty = DirectoryIdentity{ClusterId(Uuid(1, 2)), NodeId(1), DirectoryId(Uuid(3, 4))};
     options.listener.bind = address;
-    options.listener.serve_tcp = false;  // so that gRPC's threads start too
     options.quorum.initial_voters = {{{NodeId(1)}, {address}}};
     options.state_machine = &machine;
     options.attach = [&](QuorumNode* node, GrpcListener* listener) {
@@ -103,6 +108,54 @@ TEST_CASE("No thread of a running node, quorum member or client receives the app
   }
   REQUIRE(::pthread_sigmask(SIG_BLOCK, nullptr, &own) == 0);
   CHECK(sigismember(&own, SIGTERM) == 0);
+}
+
+TEST_CASE("Members, nodes and their clients start no thread of gRPC's, unless one of them chooses gRPC") {
+  const std::map<std::string, uint64_t> before = SignalMasks();
+  // A new thread has its parent's name until it has named itself.
+  const auto foreign_threads = [&before] {
+    std::string names;
+    for (const auto& [thread, mask] : SignalMasks()) {
+      if (!before.contains(thread) && !absl::StrContains(thread, "quorate-")) names += thread + " ";
+    }
+    return names;
+  };
+  const auto configure = [](int /*id*/, QuorumMemberOptions& options) {
+    const auto machine = std::make_shared<IdleMachine>();
+    options.state_machine = machine.get();
+    options.clients.emplace();
+    options.admin = AdminCommands();
+    return machine;
+  };
+  const auto quorum = TestQuorum::CreateWithGrpc(3, configure).value();
+  for (int id = 1; id <= 3; ++id) {
+    const Endpoint member{"", "127.0.0.1", quorum->member(id)->port()};
+    const auto client = ProposalClient::Create({.servers = {member}, .forwarding = true}).value();
+    CHECK(client->Write("x", {.timeout = absl::Seconds(30)}).status() == absl::OkStatus());
+    CHECK(AdminClient::Create({.servers = {member}}).value()->DescribeQuorum().status() == absl::OkStatus());
+  }
+  const auto cluster = TestCluster::Create({.nodes = 3}).value();
+  const auto admin = AdminClient::Create({.servers = {cluster->node(2)->bound_endpoints().front()}}).value();
+  CHECK(admin->CreateTopics({{.name = "jobs"}}, false).status() == absl::OkStatus());
+  // A port starts gRPC for its first caller that speaks it, and keeps it.
+  CHECK(testing::WaitUntil([&] { return foreign_threads().empty(); }, absl::Seconds(10)));
+  CHECK(foreign_threads() == "");
+
+  const Endpoint first{"", "127.0.0.1", quorum->member(1)->port()};
+  CHECK(AdminClient::Create({.servers = {first}, .use_grpc = true}).value()->DescribeQuorum().ok());
+  CHECK(foreign_threads() != "");
+}
+
+TEST_CASE("Nodes that have chosen different protocols form one cluster") {
+  const auto cluster =
+      TestCluster::Create(
+          {.nodes = 3, .configure = [](NodeOptions& options) { options.peer_tcp = options.id != NodeId(2); }})
+          .value();
+  for (int id = 1; id <= 3; ++id) {
+    const auto admin = AdminClient::Create({.servers = {cluster->node(id)->bound_endpoints().front()}}).value();
+    CHECK(admin->TransferLeadership(NodeId(id), {}) == absl::OkStatus());
+    CHECK(admin->CreateTopics({{.name = "at-" + std::to_string(id)}}, false).value().at(0).status == absl::OkStatus());
+  }
 }
 
 TEST_CASE("Null and empty arguments are errors at every entry point") {

@@ -25,7 +25,7 @@ class RawStream {
  public:
   RawStream(const Endpoint& to, bool over_tcp)
       : executor_(ThreadExecutorFactory()->MakeSerial("raw")),
-        client_(over_tcp ? transport::NewTcpStreamClient(net::IoThread::Start().value(), {}, nullptr)
+        client_(over_tcp ? transport::NewTcpStreamClient(net::IoThread::Start().value(), {})
                          : transport::NewGrpcByteStreamClient(executor_.get())) {
     client_->Open(to, service::kStreamMethod, absl::Seconds(5), [this](transport::ByteStream* stream) {
       handler_ = std::make_shared<Handler>();

@@ -134,7 +134,7 @@ TEST_CASE("Service options that can't work are refused") {
   QuorumMemberOptions options = site.Options();
   options.clients.emplace();
   SECTION("without gRPC") {
-    options.admin = [](const MemberService::Parts&) { return std::unique_ptr<MemberService>(); };
+    options.use_grpc = true;
     CHECK_THAT(QuorumMember::OpenTcp(std::exchange(options, {})).status().ToString(), Contains("serves gRPC"));
   }
   SECTION("without principals") {

@@ -18,29 +18,30 @@
 #include "support/catch.h"
 #include "support/idle_node.h"
 #include "support/wait.h"
-#include "transport/tcp_frames.h"
 
 namespace quorate::service_test {
 namespace {
+
+using matchers::Contains;
 
 constexpr ProposeOptions kUnhurried{.timeout = absl::Minutes(1)};
 
 // A real proposal service, in front of a node that returns each record as its result while it leads.
 class EchoMember final : public testing::IdleNode {
  public:
-  explicit EchoMember(int number, GrpcListenerOptions port = {}) {
+  explicit EchoMember(int number, GrpcListenerOptions port = {}, bool use_grpc = false) {
     id = NodeId(number);
     Learn({Epoch(1), id});
     port.bind = {"", "127.0.0.1", 0};
     listener = GrpcListener::Create(std::move(port)).value();
-    ProposalServiceOptions options{.node = this};
+    ProposalServiceOptions options{.node = this, .listener = listener.get(), .use_grpc = use_grpc};
     options.authorize = [this](const ProposalAccess&) {
       std::array<char, 16> name = {};
       pthread_getname_np(pthread_self(), name.data(), name.size());
       ++(name.data() == std::string("quorate-rpc") ? over_tcp : over_grpc);
       return true;
     };
-    service = service::CreateService(options, listener.get(), service::WithGrpc()).value();
+    service = ProposalService::Create(options).value();
     REQUIRE(listener->Start().ok());
   }
   ~EchoMember() override {
@@ -67,16 +68,6 @@ class EchoMember final : public testing::IdleNode {
   std::unique_ptr<ProposalService> service;
 };
 
-bool IsOurPreamble(absl::string_view bytes) { return absl::StartsWith(bytes, net::kTcpPreamble); }
-
-Doorman::Judge DecliningStreams(const EchoMember& member) {
-  return [port = member.listener->port()](absl::string_view first) {
-    const bool is_stream =
-        IsOurPreamble(first) && transport::IsForStream(transport::TcpPurpose{first[net::kTcpPreamble.size()]});
-    return is_stream ? Doorman::Verdict() : Doorman::Verdict{port};
-  };
-}
-
 TlsOptions TlsForLoopback() {
   const TlsCertificate authority = *MakeCertificateAuthority({.subject = "authority"});
   return TlsOptionsOf(*IssueCertificate(authority, {.subject = "member", .hosts = {"127.0.0.1"}}), authority);
@@ -102,16 +93,33 @@ TEST_CASE("Clients and forwarders speak the TCP protocol") {
   CHECK(leader.over_grpc + follower.over_grpc == 0);
 }
 
-TEST_CASE("A client falls back to gRPC, within one attempt and on one stream") {
+TEST_CASE("Clients and forwarders with use_grpc speak gRPC") {
   const ProposalMode mode = GENERATE(ProposalMode::kStream, ProposalMode::kUnary);
-  ProposalClientOptions options{.mode = mode, .connect_timeout = absl::Minutes(1)};
+  const std::optional<TlsOptions> tls = GENERATE(false, true) ? std::optional(TlsForLoopback()) : std::nullopt;
+  EchoMember leader(1, {.tls = tls});
+  EchoMember follower(2, {.tls = tls}, /*use_grpc=*/true);
+  follower.Follow(leader.id, leader.endpoint());
+  ProposalClientOptions options{
+      .servers = {follower.endpoint()}, .mode = mode, .forwarding = true, .tls = tls, .use_grpc = true};
+  CheckEcho(*ProposalClient::Create(options).value());
+  CHECK(leader.over_grpc > 0);
+  CHECK(leader.over_tcp + follower.over_tcp == 0);
+
+  CHECK_THAT(ProposalClient::CreateTcp(options).status().ToString(), Contains("use Create"));
+  CHECK_THAT(
+      ProposalClient::Create({.servers = options.servers, .topic = "jobs", .use_grpc = true}).status().ToString(),
+      Contains("unset use_grpc"));
+}
+
+TEST_CASE("A client behind a proxy for gRPC is told to set use_grpc, and is served with it") {
+  const ProposalMode mode = GENERATE(ProposalMode::kStream, ProposalMode::kUnary);
+  ProposalClientOptions options{.mode = mode};
   GrpcListenerOptions port;
   Doorman::Verdict without_http2;
-  SECTION("the port serves only gRPC") { port.serve_tcp = false; }
-  SECTION("a proxy closes the connection") {}
-  SECTION("a proxy responds in HTTP/1") { without_http2.last_words = "HTTP/1.1 400 Bad Request\r\n\r\n"; }
-  SECTION("a proxy waits for the rest of HTTP/2's preface") { without_http2.holds = true; }
-  SECTION("a proxy demands ALPN") {
+  SECTION("the proxy closes the connection") {}
+  SECTION("the proxy responds in HTTP/1") { without_http2.last_words = "HTTP/1.1 400 Bad Request\r\n\r\n"; }
+  SECTION("the proxy waits for the rest of HTTP/2's preface") { without_http2.holds = true; }
+  SECTION("the proxy demands ALPN") {
     options.tls = port.tls = TlsForLoopback();
     without_http2.last_words = std::string("\x15\x03\x03\x00\x02\x02\x78", 7);  // no_application_protocol
   }
@@ -120,18 +128,27 @@ TEST_CASE("A client falls back to gRPC, within one attempt and on one stream") {
     const bool is_http2 = absl::StartsWith(first, net::kHttp2Preface) || absl::StrContains(first, "\x03\x02h2");
     return is_http2 ? Doorman::Verdict{member.listener->port()} : without_http2;
   });
-  options.servers = {port.serve_tcp ? proxy.endpoint() : member.endpoint()};
-  const auto client = ProposalClient::Create(options).value();
-  CheckEcho(*client);
-  CHECK(member.over_tcp == 0);
-  CHECK(client->counters().retries == 0);
-  CHECK(client->counters().connects == (mode == ProposalMode::kStream ? 1 : 0));
+  options.servers = {proxy.endpoint()};
+  options.connect_timeout = absl::Milliseconds(200);
+  const auto unaware = ProposalClient::Create(options).value();
+  std::string error;
+  const auto names_setting = [&] {
+    error = unaware->Write("hello", {.timeout = absl::Milliseconds(500)}).status().ToString();
+    return absl::StrContains(error, "a proxy for gRPC does. In that case set use_grpc");
+  };
+  const bool is_told = testing::WaitUntil(names_setting, absl::Seconds(30));
+  INFO(error);
+  CHECK(is_told);
+  CHECK(member.listener->counters().accepted == 0);
+
+  options.connect_timeout = absl::Minutes(1);
+  options.use_grpc = true;
+  CheckEcho(*ProposalClient::Create(options).value());
 }
 
-TEST_CASE("A client doesn't fall back because a server was full, stopping or starting") {
+TEST_CASE("A client gets through to a server that was full, stopping or starting") {
   const ProposalMode mode = GENERATE(ProposalMode::kStream, ProposalMode::kUnary);
-  // With 1 and 3, the probe for HTTP/2 is the first connection that gets through.
-  std::atomic<int> to_close = GENERATE(1, 2, 3);
+  std::atomic<int> to_close = 3;
   EchoMember member(1);
   const Doorman port([&](absl::string_view) {
     return to_close-- > 0 ? Doorman::Verdict() : Doorman::Verdict{member.listener->port()};
@@ -168,7 +185,7 @@ TEST_CASE("A full port still takes a member's forwarder") {
 
 TEST_CASE("The connection of a question for the leader doesn't stay") {
   EchoMember member(1);
-  const service::ClientLinks links = service::SocketLinks(net::IoThread::Start(), {}, nullptr).value();
+  const service::ClientLinks links = service::TcpLinks(net::IoThread::Start(), {}).value();
   service::LeaderPoll poll(SystemClock(), "", absl::Minutes(1), links.make_poll_rpc());
   for (int question = 0; question < 2; ++question) {
     const Instant asked = SystemClock()->Now();
@@ -182,7 +199,7 @@ TEST_CASE("The connection of a question for the leader doesn't stay") {
   }
 }
 
-TEST_CASE("A client doesn't fall back because a server was frozen") {
+TEST_CASE("A client gets through to a server that was frozen") {
   std::atomic<int> to_hold = 2;
   EchoMember member(1);
   const Doorman port([&](absl::string_view) {
@@ -207,13 +224,10 @@ TEST_CASE("A stream that leads to the wrong member is opened again") {
   CHECK(testing::WaitUntil([&] { return wrong.service->counters().live_streams == 0; }, absl::Minutes(1)));
 }
 
-TEST_CASE("A client that is closed while it chooses a protocol answers each call once") {
-  const int connections_before = GENERATE(1, 2, 3, 4);
-  EchoMember member(1);
+TEST_CASE("A client that is closed while it connects answers each call once") {
+  const int connections_before = GENERATE(1, 2);
   std::atomic<int> connections = 0;
-  const Doorman port([&](absl::string_view first) {
-    return ++connections >= connections_before ? Doorman::Verdict{.holds = true} : DecliningStreams(member)(first);
-  });
+  const Doorman port([&](absl::string_view) { return Doorman::Verdict{.holds = ++connections >= connections_before}; });
   const auto client = ProposalClient::Create({.servers = {port.endpoint()}}).value();
   Answers<Proposed> answers;
   client->Propose("hello", kUnhurried, answers.Next());

@@ -130,7 +130,7 @@ TEST_CASE("A proposer's principal survives forwarding") {
   SecuredMembers members;
   for (int i = 0; i < 3; ++i) {
     QuorumMemberOptions options = members.OptionsOf(i);
-    options.listener.serve_tcp = i != 2;
+    options.use_grpc = i == 2;
     options.quorum.initial_voters.erase(options.quorum.initial_voters.begin());
     members.Open(i, std::move(options), authorize);
   }

@@ -14,7 +14,7 @@
 #include "quorate/transport_adapters.h"
 #include "support/catch.h"
 #include "transport/grpc_node.h"
-#include "transport/tcp_server.h"
+#include "transport/tcp_listener.h"
 
 namespace quorate::full_port_test {
 namespace {
@@ -40,7 +40,7 @@ struct FullPort {
     listener = *GrpcListener::Create(std::move(options));
     for (const char* method : {kOfClient, kOfNode, kOfTool})
       listener->Handle(method, [](const RpcRequest&, RpcReply reply) { std::move(reply)(std::string()); });
-    listener->tcp_server()->gate().RecognizeNodes(
+    transport::ServerOf(*listener).gate().RecognizeNodes(
         [](absl::string_view method, absl::string_view) { return method == kOfNode; });
     transport = NewGrpcTransport({.listener = listener.get()});
     REQUIRE(transport->Start(Identity(1), &sink).ok());
@@ -62,7 +62,7 @@ struct FullPort {
                 [&result](const absl::StatusOr<std::string>& answer) { result.set_value(answer.status()); });
     return result.get_future().get();
   }
-  [[nodiscard]] bool IsAtLimit() const { return listener->tcp_server()->limit().has_value(); }
+  [[nodiscard]] bool IsAtLimit() const { return transport::ServerOf(*listener).limit().has_value(); }
 
   const bool is_grpc;
   const std::optional<TlsOptions> tls;

@@ -1,9 +1,11 @@
 // Calls over gRPC: the client, the server and what arrives at the port from elsewhere.
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
+#include <sys/resource.h>
 
 #include <atomic>
 #include <condition_variable>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <thread>
@@ -19,6 +21,7 @@
 namespace quorate {
 namespace {
 
+using matchers::Contains;
 using testing::RawClient;
 using testing::WaitFor;
 using Result = absl::StatusOr<std::string>;
@@ -83,6 +86,27 @@ Result CallAndWait(RpcClient* client, const Endpoint& to, absl::string_view meth
   std::unique_lock<std::mutex> lock(mutex);
   ended.wait(lock, [&] { return done; });
   return result;
+}
+
+TEST_CASE("a gRPC client doesn't start gRPC without descriptors, and recovers", "[transport][grpc]") {
+  Server server;
+  const auto client = NewGrpcRpcClient();
+  std::promise<absl::Status> refusal;
+  std::thread::id answered_on;
+  rlimit usual{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &usual) == 0);
+  const rlimit none{0, usual.rlim_max};
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
+  client->Call(server.endpoint(), "/test/Echo", "", absl::Seconds(20), [&](const Result& result) {
+    answered_on = std::this_thread::get_id();
+    refusal.set_value(result.status());
+  });
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &usual) == 0);
+  const absl::Status refused = refusal.get_future().get();
+  CHECK_THAT(std::string(refused.message()), Contains("gRPC can't start"));
+  CHECK(OutcomeOf(refused) == Outcome::kNotApplied);
+  CHECK(answered_on != std::this_thread::get_id());
+  CHECK(CallAndWait(client.get(), server.endpoint(), "/test/Echo", "x") == Result("x"));
 }
 
 TEST_CASE("calls over gRPC", "[transport][grpc]") {

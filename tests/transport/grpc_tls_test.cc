@@ -33,10 +33,8 @@ constexpr char kHttp2PrefaceText[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 // Starts a listener that responds with the caller's principal, address and payload.
 std::unique_ptr<GrpcListener> StartWhoListener(const std::optional<TlsOptions>& tls, uint16_t port = 0) {
-  auto listener = GrpcListener::Create({.bind = {"", "127.0.0.1", port},
-                                        .handshake_timeout = absl::Minutes(1),
-                                        .tls = tls,
-                                        .limit_http2_headers = true});
+  auto listener =
+      GrpcListener::Create({.bind = {"", "127.0.0.1", port}, .handshake_timeout = absl::Minutes(1), .tls = tls});
   REQUIRE(listener.status() == absl::OkStatus());
   (*listener)->Handle(kWhoMethod, [](const RpcRequest& request, RpcReply reply) {
     std::move(reply)(absl::StrCat(request.principal, " ", request.peer, " ", request.payload));

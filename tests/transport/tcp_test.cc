@@ -1,5 +1,5 @@
 // Tests quorate's own TCP protocol, which carries Raft messages and RPCs. The tests cover plaintext, TLS, SASL logins
-// and the fallback to gRPC.
+// and ports that speak only the other protocol.
 #include <pthread.h>
 
 #include <atomic>
@@ -32,6 +32,7 @@
 namespace quorate::tcp_test {
 namespace {
 
+using matchers::Contains;
 using testing::MemoryLog;
 using testing::RawClient;
 using testing::WaitFor;
@@ -73,7 +74,6 @@ struct PortSettings {
   std::optional<TlsOptions> tls = {};
   bool sasl = false;
   absl::Duration session_lifetime = {};
-  std::function<void()> before_dial = {};  // of a Peer, on its dialer's thread
 };
 
 // A listener that serves a few test methods once Start is called. With SASL, its only user is alice.
@@ -83,12 +83,12 @@ struct Port {
     options.bind = {"CONTROLLER", "127.0.0.1", settings.port};
     options.log_sink = log;
     options.tls = settings.tls;
-    options.serve_tcp = settings.speaks != Speaks::kGrpc;
     if (settings.speaks == Speaks::kTcp) {
       listener = *TcpListener::Create(options);
     } else {
       listener = *GrpcListener::Create(options);
     }
+    if (settings.speaks == Speaks::kGrpc) transport::ServerOf(*listener).Disable();
     if (settings.sasl) RequireLogin(settings.session_lifetime);
     listener->Handle("/t/Echo", [](RpcRequest call, RpcReply reply) { std::move(reply)(std::move(call.payload)); });
     listener->Handle("/t/Who", [](RpcRequest call, RpcReply reply) { std::move(reply)(call.principal); });
@@ -123,7 +123,7 @@ struct Port {
       ++lookups;
       return user_exists ? std::make_optional(credential) : std::nullopt;
     };
-    listener->tcp_server()->RequireLogin(
+    transport::ServerOf(*listener).RequireLogin(
         {std::make_shared<security::SaslAccounts>(accounts, lookup, "key"), absl::Seconds(60), absl::Milliseconds(1)});
   }
   void Start() { REQUIRE(listener->Start().ok()); }
@@ -146,24 +146,19 @@ struct Port {
   std::unique_ptr<TcpListener> listener;
 };
 
-// A started listener with its transport. The transport falls back to gRPC if the listener speaks both protocols.
+// A started listener with its transport. The transport dials by gRPC if the listener speaks only that.
 struct Peer {
   explicit Peer(int32_t id, const PortSettings& settings = {}, DialSecurity security = {},
                 PeerAuthorizer authorize = nullptr, uint64_t cluster = 500)
       : identity(Identity(id, cluster)), port(settings) {
-    if (security.tls == nullptr) security.tls = port.listener->tcp_server()->tls();
-    const transport::SecurityOf security_of = [security, before_dial = settings.before_dial](const Endpoint&) {
-      if (before_dial) before_dial();
-      return security;
-    };
+    if (security.tls == nullptr) security.tls = transport::ServerOf(*port.listener).tls();
+    const transport::SecurityOf security_of = [security](const Endpoint&) { return security; };
     transport::PeerTransportParts parts = transport::PartsOf(
         transport::HubOptionsOf(TcpTransportOptions{
             .connect_timeout = absl::Seconds(50), .log_sink = port.log, .authorize_peer = std::move(authorize)}),
         port.listener.get());
-    if (settings.speaks != Speaks::kGrpc) parts.opener = transport::NewTcpStreamOpener(security_of);
-    if (settings.speaks != Speaks::kTcp) {
-      (parts.opener == nullptr ? parts.opener : parts.fallback) = transport::NewGrpcStreamOpener(security_of);
-    }
+    parts.opener = settings.speaks == Speaks::kGrpc ? transport::NewGrpcStreamOpener(security_of)
+                                                    : transport::NewTcpStreamOpener(security_of);
     transport = transport::NewPeerTransport(std::move(parts));
     sink.on_message = [this](const Message&) {
       WaitFor([this] { return !blocks; }, std::chrono::seconds(120));
@@ -201,11 +196,10 @@ std::future<Result> Begin(RpcClient& client, const Endpoint& to, absl::string_vi
   return future;
 }
 
-std::unique_ptr<RpcClient> ClientOf(DialSecurity security = {}, bool falls_back = false) {
+std::unique_ptr<RpcClient> ClientOf(DialSecurity security = {}) {
   TcpRpcClientOptions options;
   options.connect_timeout = absl::Seconds(50);
-  if (security.tls != nullptr) options.tls.emplace().context = security.tls;
-  return *transport::NewTcpRpcClient(options, std::move(security), falls_back ? NewGrpcRpcClient(options) : nullptr);
+  return *transport::NewTcpRpcClient(options, std::move(security));
 }
 
 // Calls the method, and returns the response or the error message.
@@ -279,51 +273,40 @@ TEST_CASE("EncodePeerFrame writes the same bytes as Flatten, for both copied and
   }
 }
 
-TEST_CASE("a gRPC-only peer is reached over gRPC, and over TCP after it restarts with TCP support",
-          "[transport][tcp]") {
+TEST_CASE("a port that speaks both protocols serves each caller in the one that it has chosen", "[transport][tcp]") {
   const std::optional<TlsOptions> tls = GENERATE(false, true) ? std::make_optional(TlsOf("node")) : std::nullopt;
-  Peer a(1, {.speaks = Speaks::kBoth, .tls = tls});
-  const auto client = ClientOf({.tls = net::TlsContext::Of(tls)}, /*falls_back=*/true);
-  std::optional<Peer> b;
-  b.emplace(2, PortSettings{.speaks = Speaks::kGrpc, .port = ReservedPort(), .tls = tls});
-  const Endpoint endpoint = b->port.endpoint();
-  a.Dial(*b);
-  REQUIRE(WaitFor([&] { return a.sink.connects == 1; }));
-  CHECK(a.sink.disconnects == 0);
-  CHECK(a.WayTo(*b) == "grpc");
-  CHECK(Text(*client, endpoint, "/t/Way") == "grpc");
-  b->Dial(a);
-  CHECK(WaitFor([&] { return b->sink.connects == 1; }));
-
-  // Keep a call in flight while b stops. Once that call has failed, the client knows that its connection is closed.
-  std::future<Result> lost = Begin(*client, endpoint, "/t/Park");
-  const RpcReply parked = b->port.AwaitParked();
-  b->port.listener->Stop(absl::ZeroDuration());
-  b.reset();
-  CHECK_FALSE(lost.get().ok());
-  CHECK(ReasonOf(Begin(*client, endpoint, "/t/Way").get().status()) == Reason::kUnreachable);
-  b.emplace(2, PortSettings{.speaks = Speaks::kBoth, .port = endpoint.port, .tls = tls});
-  REQUIRE(WaitFor([&] { return a.sink.connects == 2; }));
-  CHECK(a.WayTo(*b) == "tcp");
-  CHECK(Text(*client, endpoint, "/t/Way") == "tcp");
+  Peer both(1, {.speaks = Speaks::kBoth, .tls = tls});
+  Peer by_tcp(2, {.tls = tls});
+  Peer by_grpc(3, {.speaks = Speaks::kGrpc, .tls = tls});
+  by_tcp.Dial(both);
+  by_grpc.Dial(both);
+  REQUIRE(WaitFor([&] { return by_tcp.sink.connects == 1 && by_grpc.sink.connects == 1; }));
+  CHECK(by_tcp.WayTo(both) == "tcp");
+  CHECK(by_grpc.WayTo(both) == "grpc");
+  CHECK(Text(*ClientOf({.tls = net::TlsContext::Of(tls)}), both.port.endpoint(), "/t/Way") == "tcp");
+  CHECK(Text(*NewGrpcRpcClient({.connect_timeout = absl::Seconds(50), .tls = tls}), both.port.endpoint(), "/t/Way") ==
+        "grpc");
 }
 
-TEST_CASE("a peer that begins to serve just after a silent close isn't left on gRPC", "[transport][tcp]") {
-  std::atomic<int> dials{0};
-  std::atomic<bool> serves{false};
-  const auto hold_fallback = [&] {
-    if (++dials == 3) WaitFor([&] { return serves.load(); }, std::chrono::seconds(120));
-  };
-  Peer a(1, {.speaks = Speaks::kBoth, .before_dial = hold_fallback});
-  const uint16_t port = ReservedPort();
-  std::optional<Peer> b;
-  b.emplace(2, PortSettings{.speaks = Speaks::kGrpc, .port = port});  // it closes the connection as a proxy would
-  a.Dial(*b);
-  REQUIRE(WaitFor([&] { return dials == 3; }));  // two declines precede the fallback
-  b.emplace(2, PortSettings{.speaks = Speaks::kBoth, .port = port});
-  serves = true;
-  REQUIRE(WaitFor([&] { return a.sink.connects == 2; }));
-  CHECK(a.WayTo(*b) == "tcp");
+TEST_CASE("whoever dials a port of the other protocol is told the setting, and doesn't switch", "[transport][tcp]") {
+  const std::optional<TlsOptions> tls = GENERATE(false, true) ? std::make_optional(TlsOf("node")) : std::nullopt;
+  const bool by_grpc = GENERATE(false, true);
+  const std::string advice = by_grpc ? "unset use_grpc, or on a node set quorate.peer.tcp.enable=true"
+                                     : "set use_grpc, or on a node quorate.peer.tcp.enable=false";
+  CAPTURE(by_grpc, tls.has_value());
+  Peer a(1, {.speaks = by_grpc ? Speaks::kGrpc : Speaks::kBoth, .tls = tls});
+  // The first failure has another cause, as when the members start one after another.
+  const Endpoint address{"CONTROLLER", "127.0.0.1", ReservedPort()};
+  a.transport->SetPeer(NodeId(2), address);
+  REQUIRE(WaitFor([&] { return a.port.log->Count("event=peer_unreachable") == 1; }));
+  CHECK(a.port.log->Count(advice) == 0);
+
+  Peer b(2, {.speaks = by_grpc ? Speaks::kTcp : Speaks::kGrpc, .port = address.port, .tls = tls});
+  CHECK(WaitFor([&] { return a.port.log->Count(advice) == 1; }));
+  CHECK(a.sink.connects == 0);
+  const TcpRpcClientOptions options{.connect_timeout = absl::Seconds(50), .tls = tls};
+  const auto client = by_grpc ? NewGrpcRpcClient(options) : NewTcpRpcClient(options).value();
+  CHECK_THAT(Text(*client, address, "/t/Way"), Contains(advice));
 }
 
 TEST_CASE("a transport or a listener that was stopped before its start refuses to start", "[transport][tcp]") {
@@ -461,7 +444,7 @@ TEST_CASE("every concurrent TCP call completes exactly once even if the server a
   auto port = std::make_unique<Port>(PortSettings{.port = ReservedPort()});
   port->Start();
   const Endpoint to = port->endpoint();
-  auto client = ClientOf({}, /*falls_back=*/true);
+  auto client = ClientOf();
   std::atomic<int> answered{0};
   std::vector<std::thread> threads;
   for (int t = 0; t < 3; ++t) {
@@ -526,7 +509,7 @@ TEST_CASE("a burst of large responses fails only the calls whose responses don't
 
 TEST_CASE("a secured port serves only callers that prove who they are", "[transport][tcp]") {
   const auto refused = [](Port& port, DialSecurity security, absl::string_view cause) {
-    const absl::Status status = Begin(*ClientOf(std::move(security), true), port.endpoint(), "/t/Who").get().status();
+    const absl::Status status = Begin(*ClientOf(std::move(security)), port.endpoint(), "/t/Who").get().status();
     INFO(status.ToString());
     CHECK(ReasonOf(status) == Reason::kUnreachable);
     CHECK(absl::StrContains(status.message(), cause));
@@ -566,7 +549,7 @@ TEST_CASE("a secured port serves only callers that prove who they are", "[transp
     misnamed.Start();
     refused(misnamed, {.tls = net::TlsContext::Of(TlsOf("bob"))}, "");
   }
-  SECTION("a secured caller never falls back to a plain port") {
+  SECTION("a secured caller never uses a plain port") {
     for (const Speaks speaks : {Speaks::kGrpc, Speaks::kBoth}) {
       Port port({.speaks = speaks});
       port.Start();

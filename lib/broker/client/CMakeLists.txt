@@ -8,7 +8,7 @@ quorate_room(client_records
 # client: adds gRPC and OAuth to the admin client.
 quorate_room(client
   SOURCES full_clients.cc member_checks.cc
-  DEPENDS quorate::client_records quorate::requests
+  DEPENDS quorate::client_records quorate::grpc quorate::requests
   PRIVATE_DEPENDS quorate::oauth PkgConfig::LIBJANSSON)
 quorate_optimize_lightly(quorate_client)
 # Applications written for releases 0.1 and 0.2 get AdminClient by linking quorate::requests. The next line keeps

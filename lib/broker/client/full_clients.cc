@@ -1,4 +1,4 @@
-// The factories of the clients that can fall back to gRPC, and fetch OAuth tokens.
+// The factories of the clients that can speak gRPC, and fetch OAuth tokens.
 #include <memory>
 #include <utility>
 
@@ -8,15 +8,6 @@
 #include "quorate/transport_adapters.h"
 
 namespace quorate {
-namespace {
-
-std::unique_ptr<RpcClient> NewGrpcFallback(const client::Credentials& credentials) {
-  GrpcRpcClientOptions options;
-  if (credentials.tls != nullptr) options.tls = TlsOptions{.context = credentials.tls};
-  return NewGrpcRpcClient(std::move(options));
-}
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<AdminClient>> AdminClient::Create(AdminClientOptions options) {
   if (absl::Status checked = client::ClusterClient::Check(options); !checked.ok()) return checked;
@@ -24,7 +15,8 @@ absl::StatusOr<std::unique_ptr<AdminClient>> AdminClient::Create(AdminClientOpti
     OAuthLoginOptions& login = options.security.sasl->oauth;
     login.source = oauth::StartTokenSource(login, NullLogSink());
   }
-  return client::NewAdminClient(std::move(options), &NewGrpcFallback);
+  if (options.use_grpc) options.rpc = NewGrpcRpcClient({.tls = options.security.tls});
+  return client::NewAdminClient(std::move(options));
 }
 
 absl::StatusOr<std::unique_ptr<OwnerClient>> OwnerClient::Create(OwnerClientOptions options) {

@@ -67,13 +67,16 @@ std::vector<HealthProblem> CheckMembers(const std::vector<std::string>& urls, ab
 }
 
 absl::StatusOr<ComparisonReport> CompareMembers(const std::vector<Endpoint>& members, absl::Duration timeout,
-                                                const std::optional<TlsOptions>& tls) {
-  const std::unique_ptr<RpcClient> rpc = NewGrpcRpcClient({.call_timeout_max = timeout, .tls = tls});
+                                                const std::optional<TlsOptions>& tls, bool use_grpc) {
+  const TcpRpcClientOptions options{.call_timeout_max = timeout, .tls = tls};
+  const absl::StatusOr<std::unique_ptr<RpcClient>> rpc =
+      use_grpc ? NewGrpcRpcClient(options) : NewTcpRpcClient(options);
+  if (!rpc.ok()) return rpc.status();
   absl::StatusOr<std::string> response =
       MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "no member was named");
   for (const Endpoint& member : members) {
     response = Await<absl::StatusOr<std::string>>(
-        [&](auto done) { rpc->Call(member, requests::kCompareReplicas, "", timeout, std::move(done)); });
+        [&](auto done) { (*rpc)->Call(member, requests::kCompareReplicas, "", timeout, std::move(done)); });
     if (ReasonOf(response.status()) != Reason::kUnreachable) break;
   }
   if (!response.ok()) return response.status();

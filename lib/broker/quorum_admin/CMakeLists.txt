@@ -1,3 +1,3 @@
-# requests: the admin service of a quorum without a controller, which forwards over gRPC.
-quorate_room(requests SOURCES admin_commands.cc quorum_admin.cc DEPENDS quorate::grpc quorate::requests_core)
+# requests: the admin service of a quorum without a controller.
+quorate_room(requests SOURCES admin_commands.cc quorum_admin.cc DEPENDS quorate::requests_core)
 quorate_optimize_lightly(quorate_requests)

@@ -7,9 +7,7 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/member_service.h"
 #include "quorate/quorum_admin.h"
-#include "quorate/transport_adapters.h"
 #include "security/principal.h"
-#include "transport/grpc_start.h"
 
 namespace quorate {
 namespace {
@@ -50,7 +48,9 @@ void ServeComparison(const MemberService::Parts& parts) {
 
 MemberService::Factory AdminCommands() {
   return [](const MemberService::Parts& parts) -> absl::StatusOr<std::unique_ptr<MemberService>> {
-    absl::StatusOr<std::unique_ptr<RpcClient>> rpc = transport::NewTcpOrGrpcRpcClient({.tls = parts.tls});
+    if (parts.make_rpc_client == nullptr)
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "AdminCommands serves only a QuorumMember");
+    absl::StatusOr<std::unique_ptr<RpcClient>> rpc = parts.make_rpc_client();
     if (!rpc.ok()) return rpc.status();
     absl::StatusOr<std::unique_ptr<QuorumAdmin>> admin = QuorumAdmin::Create(
         {.node = parts.node,

@@ -21,7 +21,6 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/system.h"
 #include "quorate/transport_adapters.h"
-#include "transport/grpc_start.h"
 
 namespace quorate {
 namespace {
@@ -232,7 +231,7 @@ absl::StatusOr<std::unique_ptr<QuorumAdmin>> QuorumAdmin::Create(QuorumAdminOpti
                      "QuorumAdminOptions::node and QuorumAdminOptions::listener must both be set");
   }
   if (options.rpc == nullptr) {
-    absl::StatusOr<std::unique_ptr<RpcClient>> rpc = transport::NewTcpOrGrpcRpcClient({});
+    absl::StatusOr<std::unique_ptr<RpcClient>> rpc = NewTcpRpcClient();
     if (!rpc.ok()) return rpc.status();
     options.rpc = *std::move(rpc);
   }

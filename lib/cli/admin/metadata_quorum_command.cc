@@ -280,7 +280,7 @@ int RunCompareMembers(const ConnectionArgs& connection, const Context& context) 
   const absl::StatusOr<AdminClientOptions> client = ResolveConnection(context, connection);
   if (!client.ok()) return Fail(context, client.status());
   const absl::StatusOr<ComparisonReport> report =
-      CompareMembers(client->servers, client->timeout, client->security.tls);
+      CompareMembers(client->servers, client->timeout, client->security.tls, client->use_grpc);
   if (!report.ok()) return Fail(context, report.status());
   *context.out << report->text << (report->text.ends_with('\n') ? "" : "\n");
   return report->all_agree ? kExitOk : kExitFailure;
@@ -294,6 +294,7 @@ void AddMetadataQuorumCommand(CLI::App* app, Context* context) {
   command->require_subcommand(1);
   auto args = std::make_shared<QuorumArgs>();
   AddConnectionOptions(command, &args->connection);
+  command->add_flag("--grpc", args->connection.use_grpc, "Speak gRPC, for members behind a proxy for gRPC");
   CLI::App* describe = command->add_subcommand("describe", "Describe the state of the quorum");
   // As in Kafka's tool, the address comes before the word describe; here it may also come after it.
   describe->fallthrough();

@@ -153,6 +153,7 @@ absl::StatusOr<AdminClientOptions> ResolveClient(const Context& context, const C
   AdminClientOptions options;
   options.timeout = absl::Milliseconds(args.timeout_ms);
   options.security = *std::move(security);
+  options.use_grpc = args.use_grpc;
   return options;
 }
 

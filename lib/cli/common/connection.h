@@ -24,6 +24,7 @@ struct ConnectionArgs {
   std::vector<std::string> more_configs;  // of commands that take --command-config several times
   int64_t timeout_ms = 15'000;
   bool timeout_given = false;
+  bool use_grpc = false;
 };
 
 // Controllers answer everything that brokers do, so both options mean "ask this node"; they are kept apart, as

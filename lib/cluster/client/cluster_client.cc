@@ -72,7 +72,8 @@ absl::Status Explain(const Endpoint& server, const absl::Status& error) {
   if (security::IsIssuerFailure(error)) return error;
   if (!WasNotReached(error)) return WithContext(server.Address(), error);
   const char* const hint = IsHandshakeFailure(error)
-                               ? " (is the node running? Does security.protocol match its listener?)"
+                               ? " (is the node running? Does security.protocol match its listener? Behind a proxy for "
+                                 "gRPC, set use_grpc, or pass --grpc to metadata-quorum)"
                                : " (is the node running?)";
   return MakeError(DetailOf(error).value_or(StatusDetail()), absl::StrCat(error.message(), hint));
 }
@@ -217,6 +218,10 @@ absl::Status ClusterClient::Check(const AdminClientOptions& options) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      "an admin client's `security` doesn't apply to its `rpc`: set only one of them");
   }
+  if (options.use_grpc && (options.rpc != nullptr || security.sasl.has_value())) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "an admin client with use_grpc takes no `rpc`, and gRPC has no SASL login");
+  }
   if (security.sasl.has_value()) {
     if (absl::Status bad = security::CheckSaslOptions(*security.sasl); !bad.ok()) return bad;
   }
@@ -224,10 +229,10 @@ absl::Status ClusterClient::Check(const AdminClientOptions& options) {
   return absl::OkStatus();
 }
 
-ClusterClient::ClusterClient(AdminClientOptions options, GrpcFallback fallback)
+ClusterClient::ClusterClient(AdminClientOptions options)
     : servers_(std::move(options.servers)),
       timeout_(options.timeout),
-      connections_(std::move(options.rpc), std::min(kConnectTimeoutMax, timeout_ / 2), options.security, fallback) {}
+      connections_(std::move(options.rpc), std::min(kConnectTimeoutMax, timeout_ / 2), options.security) {}
 
 // ---- Retries -------------------------------------------------------------------------------------------
 

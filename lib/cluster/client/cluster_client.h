@@ -59,8 +59,8 @@ struct Route {
     return {.kind = Kind::kCoordinator, .key_type = type, .key = std::move(key)};
   }
 
-  // Allows the route to select a server that speaks only gRPC. Use it for requests that earlier quorate releases serve
-  // only over gRPC.
+  // Allows the route to select a server that is reached by RPCs, such as a QuorumMember. Use it for requests that
+  // admin.proto has too.
   [[nodiscard]] Route OrRpc() && {
     accepts_rpc = true;
     return std::move(*this);
@@ -100,7 +100,7 @@ class ClusterClient {
 
   static absl::Status Check(const AdminClientOptions& options);
   // `options` must have passed Check.
-  explicit ClusterClient(AdminClientOptions options, GrpcFallback fallback = nullptr);
+  explicit ClusterClient(AdminClientOptions options);
 
   [[nodiscard]] Deadline NewDeadline() const { return Deadline::After(timeout_); }
   ServerConnections& connections() { return connections_; }

@@ -23,7 +23,7 @@ inline bool LacksTokenSource(const ClientSecurity& security) {
 }
 
 // `options` must have passed ClusterClient::Check.
-std::unique_ptr<AdminClient> NewAdminClient(AdminClientOptions options, GrpcFallback fallback);
+std::unique_ptr<AdminClient> NewAdminClient(AdminClientOptions options);
 // For requests that AdminClient doesn't offer. Null if `admin` is an application's own implementation.
 ClusterClient* ClusterClientOf(AdminClient& admin);
 

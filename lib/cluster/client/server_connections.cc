@@ -13,6 +13,7 @@
 #include "quorate/metadata.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "transport/tcp_rpc_client.h"
 #include "wire/messages/quorate.h"
 
 namespace quorate::client {
@@ -22,8 +23,8 @@ constexpr absl::Duration kProgressInterval = absl::Milliseconds(500);
 // The backoff before a reconnect is short for two reasons. Calls are blocked until the reconnect, and ClusterClient
 // already backs off between its own retries.
 constexpr absl::Duration kReconnectBackoffMax = absl::Milliseconds(40);
-// A method name that deliberately doesn't exist. A gRPC server responds to it with UNIMPLEMENTED, even if the cluster
-// has no quorum. That response proves that the server speaks gRPC.
+// A method name that deliberately doesn't exist. A member responds to it with UNIMPLEMENTED, even if the cluster has
+// no quorum. That response proves that the server takes RPCs.
 constexpr char kProbeMethod[] = "/quorate.v1.Admin/Probe";
 
 absl::Duration TimeLeft(const Server& server) {
@@ -49,11 +50,10 @@ struct MethodCall {
 }  // namespace
 
 ServerConnections::ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout,
-                                     const ClientSecurity& security, GrpcFallback fallback)
+                                     const ClientSecurity& security)
     : has_application_rpc_(rpc != nullptr),
       connect_timeout_(connect_timeout),
       credentials_(Credentials::Of(security)),
-      fallback_(fallback),
       rpc_(std::move(rpc)) {}
 
 ServerConnections::~ServerConnections() {
@@ -102,8 +102,7 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     server->is_quorate = std::any_of(apis->supported_features.begin(), apis->supported_features.end(),
                                      [](const auto& feature) { return feature.name == kQuorateVersionFeature; });
     server->has_quorate_admin = server->is_quorate && offers(wire::ApiKey::kQuorateAdmin);
-  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc && credentials_.login == nullptr &&
-             fallback_ != nullptr) {
+  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc && credentials_.login == nullptr) {
     server = ProbeRpc(*server, apis.status());
   } else {
     server = apis.status();
@@ -139,6 +138,13 @@ int32_t ServerConnections::ServerTimeoutMs(const Server& server) {
   return static_cast<int32_t>(std::clamp<int64_t>(millis, 1, INT32_MAX));
 }
 
+absl::Status ServerConnections::StartThread() {
+  if (thread_ != nullptr) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start();
+  if (thread.ok()) thread_ = *std::move(thread);
+  return thread.status();
+}
+
 absl::StatusOr<std::shared_ptr<ClientConnection>> ServerConnections::TakeConnection(const Endpoint& endpoint) {
   const MutexLock lock(mutex_);
   if (const auto idle = idle_.find(endpoint.Address()); idle != idle_.end()) {
@@ -146,11 +152,7 @@ absl::StatusOr<std::shared_ptr<ClientConnection>> ServerConnections::TakeConnect
   }
   if (rpc_ != nullptr && rpc_->replaces_kafka_sockets())
     return all_.emplace_back(NewRpcConnection(rpc_.get(), endpoint));
-  if (thread_ == nullptr) {
-    absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start();
-    if (!thread.ok()) return thread.status();
-    thread_ = *std::move(thread);
-  }
+  if (absl::Status started = StartThread(); !started.ok()) return started;
   ClientConnectionOptions options;
   options.locate = [endpoint] { return endpoint; };
   options.client_id = std::string(wire::kAdminClientId);
@@ -245,26 +247,21 @@ absl::Status ServerConnections::ExchangeValues(const Server& server, wire::ApiKe
 
 // ---- Methods of admin.proto ----------------------------------------------------------------------------
 
-RpcClient* ServerConnections::Rpc() {
+absl::StatusOr<RpcClient*> ServerConnections::Rpc() {
   const MutexLock lock(mutex_);
-  if (rpc_ == nullptr && fallback_ != nullptr) rpc_ = fallback_(credentials_);
+  if (rpc_ != nullptr) return rpc_.get();
+  if (absl::Status started = StartThread(); !started.ok()) return started;
+  rpc_ = transport::NewTcpRpcClientOn(thread_, {.connect_timeout = connect_timeout_},
+                                      {credentials_.tls, credentials_.login});
   return rpc_.get();
 }
 
 std::shared_ptr<ServerConnections::Flight> ServerConnections::StartMethod(const Server& server, const char* method,
                                                                           const std::string& payload, MethodDone done) {
-  if (!server.has_quorate_admin && credentials_.login != nullptr) {
-    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                              "this server accepts the call only over gRPC, which has no SASL login"));
-    return nullptr;
-  }
-  if (!server.has_quorate_admin && Rpc() == nullptr) {
-    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                              "this server accepts the call only over gRPC: use Create instead of CreateTcp"));
-    return nullptr;
-  }
   if (!server.has_quorate_admin) {
-    Rpc()->Call(server.endpoint, method, payload, TimeLeft(server), std::move(done));
+    const absl::StatusOr<RpcClient*> rpc = Rpc();
+    rpc.ok() ? (*rpc)->Call(server.endpoint, method, payload, TimeLeft(server), std::move(done))
+             : std::move(done)(rpc.status());
     return nullptr;
   }
   // Give the server all the remaining time. The server itself subtracts a margin, so that its response arrives in time.

@@ -3,9 +3,9 @@
 // Owns the admin client's connections, and sends requests on them without retrying.
 //
 // quorate has admin calls of its own, which admin.proto defines. The client can send these calls in two ways. It
-// prefers QuorateAdmin, an extra API in Kafka's protocol. If the server lacks QuorateAdmin, the client uses gRPC with
-// the same TLS settings. A client with a SASL login can't fall back to gRPC. Probe() finds out which protocols a server
-// supports.
+// prefers QuorateAdmin, an extra API in Kafka's protocol. A QuorumMember doesn't speak that protocol, so it gets RPCs
+// over quorate's TCP protocol, with the same TLS settings. Probe() finds out which kind a server is. If the client was
+// given an RpcClient, all those calls use that.
 //
 // A server handles each connection's requests one at a time, so each concurrent call gets its own connection.
 //
@@ -42,14 +42,14 @@ struct Server {
   NodeId id = kNoNode;  // set only if the server was looked up in the metadata
   Instant deadline = {};
   // If a request has waited this long, the client pings the server on another connection. If the ping gets no response
-  // in the same time, the request fails with kUnreachable. Otherwise the request keeps waiting. gRPC calls ignore this.
+  // in the same time, the request fails with kUnreachable. Otherwise the request keeps waiting. RPCs ignore this.
   absl::Duration patience = absl::InfiniteDuration();
   bool speaks_kafka = false;
   bool is_broker = false;  // the port belongs to a broker, not to a controller
   bool is_quorate = false;
   bool has_quorate_admin = false;  // the server offers the QuorateAdmin API
 
-  // Whether this server runs an earlier quorate release, which serves the methods of admin.proto only over gRPC.
+  // Whether the methods of admin.proto reach this server only as RPCs.
   [[nodiscard]] bool needs_rpc() const { return is_quorate && !has_quorate_admin; }
 };
 
@@ -60,20 +60,16 @@ struct Versions {
   int16_t newest = INT16_MAX;
 };
 
-// Makes the client for servers that speak only gRPC. It is a parameter, so that the cluster layer doesn't link gRPC.
-using GrpcFallback = std::unique_ptr<RpcClient> (*)(const Credentials& credentials);
-
 class ServerConnections {
  public:
   using OnProgress = std::function<void(const PendingVoterChange&)>;
 
   // `rpc` is an RpcClient that the application supplies, or null.
-  ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout, const ClientSecurity& security,
-                    GrpcFallback fallback = nullptr);
+  ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout, const ClientSecurity& security);
   ~ServerConnections();
 
   // Finds out what the server supports, and caches the result until the server becomes unreachable. If `accepts_rpc` is
-  // false, the probe fails on a server that speaks only gRPC. The probe also fails while a broker is starting, or has
+  // false, the probe fails on a server that takes only RPCs. The probe also fails while a broker is starting, or has
   // reached its connection limit. A server that speaks Kafka's protocol is probed again if its last response is older
   // than `silence_max`.
   absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc,
@@ -95,7 +91,7 @@ class ServerConnections {
   }
   absl::StatusOr<wire::ApiVersionsResponse> ApiVersions(const Server& server);
 
-  // Calls a method of proto/quorate/v1/admin.proto once, through QuorateAdmin or gRPC. While the call is in flight,
+  // Calls a method of proto/quorate/v1/admin.proto once, by QuorateAdmin or an RPC. While the call is in flight,
   // `on_progress` (if set) periodically receives the state of the leader's pending voter change.
   absl::StatusOr<std::string> CallMethod(const Server& server, const char* method, const std::string& payload,
                                          const OnProgress& on_progress = nullptr);
@@ -131,19 +127,19 @@ class ServerConnections {
   // Pings the server if a ping is due, and fails the request if the server doesn't respond. See Server::patience.
   void AbandonIfFrozen(const Server& server, Flight& flight);
   absl::StatusOr<std::shared_ptr<ClientConnection>> TakeConnection(const Endpoint& endpoint);
-  RpcClient* Rpc();  // null without a fallback
+  absl::Status StartThread() QUORATE_REQUIRES(mutex_);
+  absl::StatusOr<RpcClient*> Rpc();
   void ForgetIfGone(const Endpoint& endpoint, const absl::Status& status);
 
   const bool has_application_rpc_;
   const absl::Duration connect_timeout_;
   const Credentials credentials_;
-  const GrpcFallback fallback_;  // may be null
   ClusterPin pin_;
 
   Mutex mutex_;
   std::map<std::string, Probed> probed_ QUORATE_GUARDED_BY(mutex_);  // by address
   // `thread_` and `rpc_` are created when they are first needed.
-  std::unique_ptr<net::IoThread> thread_ QUORATE_GUARDED_BY(mutex_);
+  std::shared_ptr<net::IoThread> thread_ QUORATE_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<ClientConnection>> all_ QUORATE_GUARDED_BY(mutex_);
   std::multimap<std::string, std::shared_ptr<ClientConnection>> idle_ QUORATE_GUARDED_BY(mutex_);  // by address
   std::unique_ptr<RpcClient> rpc_ QUORATE_GUARDED_BY(mutex_);

@@ -23,9 +23,10 @@ namespace quorate {
 namespace {
 
 absl::StatusOr<std::unique_ptr<ProposalClient>> ConnectToQuorum(const ProposalClientOptions& options,
-                                                                const service::GrpcLinks* grpc) {
-  const absl::StatusOr<service::ClientLinks> links = service::SocketLinks(
-      net::IoThread::Start("quorate-rpc"), {.connect_timeout = options.connect_timeout, .tls = options.tls}, grpc);
+                                                                service::MakeGrpcLinks grpc) {
+  const TcpRpcClientOptions dial{.connect_timeout = options.connect_timeout, .tls = options.tls};
+  const absl::StatusOr<service::ClientLinks> links =
+      options.use_grpc ? grpc(dial) : service::TcpLinks(net::IoThread::Start("quorate-rpc"), dial);
   if (!links.ok()) return links.status();
   // A client dials most members only at a failover. With their addresses at hand, it needs no name server then.
   for (const Endpoint& server : options.servers) {
@@ -39,7 +40,7 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> ConnectToTopic(const ProposalCli
   transport::DialSecurity dial{.tls = net::TlsContext::Of(options.tls)};
   if (options.sasl.has_value()) dial.login = std::make_shared<security::SaslLogin>(*options.sasl);
   absl::StatusOr<std::unique_ptr<RpcClient>> rpc =
-      transport::NewTcpRpcClient({.connect_timeout = options.connect_timeout}, std::move(dial), nullptr);
+      transport::NewTcpRpcClient({.connect_timeout = options.connect_timeout}, std::move(dial));
   if (!rpc.ok()) return rpc.status();
   return service::NewTopicClient(options, cluster, *std::move(rpc));
 }
@@ -51,7 +52,7 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::CreateTcp(Propos
 }
 
 absl::StatusOr<std::unique_ptr<ProposalClient>> service::CreateClient(ProposalClientOptions options,
-                                                                      const GrpcLinks* grpc) {
+                                                                      MakeGrpcLinks grpc) {
   std::string problem;
   if (options.servers.empty()) problem = "servers is empty; at least one node must be known";
   for (const Endpoint& server : options.servers) {
@@ -70,6 +71,8 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> service::CreateClient(ProposalCl
   if (options.sasl.has_value() &&
       (options.sasl->mechanism == SaslMechanism::kOAuthBearer || options.sasl->username.empty()))
     problem = "sasl needs a username, and SCRAM or PLAIN as its mechanism";
+  if (options.use_grpc && !options.topic.empty()) problem = "calls by key have no gRPC, so unset use_grpc";
+  if (options.use_grpc && grpc == nullptr) problem = "CreateTcp has no use_grpc: link quorate::service, and use Create";
   if (!problem.empty()) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
   if (absl::Status bad = service::CheckGroup(options.group); !bad.ok()) return bad;
   absl::StatusOr<ClusterId> cluster = ClusterId();

@@ -3,22 +3,21 @@
 #include <utility>
 
 #include "service/client/socket_links.h"
-#include "transport/grpc_start.h"
 
 namespace quorate {
 
-const service::GrpcLinks* service::WithGrpc() {
-  static constexpr GrpcLinks kLinks{&transport::NewGrpcByteStreamClient, &transport::NewGrpcFallback};
-  return &kLinks;
+service::ClientLinks service::GrpcLinks(const GrpcRpcClientOptions& options) {
+  return {[tls = options.tls](Executor* executor) { return transport::NewGrpcByteStreamClient(executor, tls); },
+          [options] { return NewGrpcRpcClient(options); }};
 }
 
 absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalClientOptions options) {
-  return service::CreateClient(std::move(options), service::WithGrpc());
+  return service::CreateClient(std::move(options), &service::GrpcLinks);
 }
 
 absl::StatusOr<std::unique_ptr<ProposalService>> ProposalService::Create(ProposalServiceOptions options) {
   GrpcListener* const listener = options.listener;
-  return service::CreateService(std::move(options), listener, service::WithGrpc());
+  return service::CreateService(std::move(options), listener, &service::GrpcLinks);
 }
 
 }  // namespace quorate

@@ -14,21 +14,18 @@ constexpr absl::Duration kPollIdleMax = absl::Seconds(1);
 
 }  // namespace
 
-absl::StatusOr<ClientLinks> SocketLinks(absl::StatusOr<std::shared_ptr<net::IoThread>> thread,
-                                        const TcpRpcClientOptions& options, const GrpcLinks* grpc,
-                                        transport::StreamCaller caller) {
+absl::StatusOr<ClientLinks> TcpLinks(absl::StatusOr<std::shared_ptr<net::IoThread>> thread,
+                                     const TcpRpcClientOptions& options, transport::StreamCaller caller) {
   if (!thread.ok()) return MakeError(Reason::kOverloaded, Outcome::kNotApplied, thread.status().message());
   const transport::DialSecurity security{.tls = net::TlsContext::Of(options.tls)};
   ClientLinks links;
-  const auto make_rpc = [io = *thread, options, security, grpc](absl::Duration idle_max) {
-    return transport::NewTcpRpcClientOn(io, options, security, grpc == nullptr ? nullptr : grpc->rpc(options),
-                                        idle_max);
+  const auto make_rpc = [io = *thread, options, security](absl::Duration idle_max) {
+    return transport::NewTcpRpcClientOn(io, options, security, idle_max);
   };
   links.make_rpc = [make_rpc] { return make_rpc(absl::InfiniteDuration()); };
   links.make_poll_rpc = [make_rpc] { return make_rpc(kPollIdleMax); };
-  links.make_streams = [io = *thread, tls = options.tls, security, grpc, caller](Executor* executor) {
-    return transport::NewTcpStreamClient(io, security, grpc == nullptr ? nullptr : grpc->streams(executor, tls),
-                                         caller);
+  links.make_streams = [io = *thread, security, caller](Executor* /*executor*/) {
+    return transport::NewTcpStreamClient(io, security, caller);
   };
   return links;
 }

@@ -1,12 +1,11 @@
 // File: service/client/socket_links.h
 //
-// The real connections of a ProposalClient and of a member's forwarder. They speak the TCP protocol, and share one
-// thread. Only quorate::service supplies gRPC, so that the callers of CreateTcp and OpenTcp don't link it.
+// The real connections of a ProposalClient and of a member's forwarder. Only quorate::service supplies gRPC, so that
+// the callers of CreateTcp and OpenTcp don't link it.
 #ifndef QUORATE_SERVICE_CLIENT_SOCKET_LINKS_H_
 #define QUORATE_SERVICE_CLIENT_SOCKET_LINKS_H_
 
 #include <memory>
-#include <optional>
 
 #include "absl/status/statusor.h"
 #include "net/io_threads.h"
@@ -18,23 +17,19 @@
 
 namespace quorate::service {
 
-// Makes the connections to a server that declines the TCP protocol.
-struct GrpcLinks {
-  std::unique_ptr<transport::ByteStreamClient> (*streams)(Executor* executor, const std::optional<TlsOptions>& tls);
-  std::unique_ptr<RpcClient> (*rpc)(GrpcRpcClientOptions options);
-};
+// The links share `thread`. One that hasn't started becomes kOverloaded.
+absl::StatusOr<ClientLinks> TcpLinks(absl::StatusOr<std::shared_ptr<net::IoThread>> thread,
+                                     const TcpRpcClientOptions& options,
+                                     transport::StreamCaller caller = transport::StreamCaller::kClient);
 // Defined in quorate::service.
-const GrpcLinks* WithGrpc();
+ClientLinks GrpcLinks(const GrpcRpcClientOptions& options);
+using MakeGrpcLinks = ClientLinks (*)(const GrpcRpcClientOptions& options);
 
-// `grpc` may be null in these functions. A declined stream then fails. A thread that hasn't started
-// becomes kOverloaded.
-absl::StatusOr<ClientLinks> SocketLinks(absl::StatusOr<std::shared_ptr<net::IoThread>> thread,
-                                        const TcpRpcClientOptions& options, const GrpcLinks* grpc,
-                                        transport::StreamCaller caller = transport::StreamCaller::kClient);
-absl::StatusOr<std::unique_ptr<ProposalClient>> CreateClient(ProposalClientOptions options, const GrpcLinks* grpc);
+// In these two functions, `grpc` may be null unless `options.use_grpc` is set.
+absl::StatusOr<std::unique_ptr<ProposalClient>> CreateClient(ProposalClientOptions options, MakeGrpcLinks grpc);
 // `options.listener` is ignored.
 absl::StatusOr<std::unique_ptr<ProposalService>> CreateService(ProposalServiceOptions options, TcpListener* listener,
-                                                               const GrpcLinks* grpc);
+                                                               MakeGrpcLinks grpc);
 
 }  // namespace quorate::service
 

@@ -15,7 +15,6 @@ absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::Open(QuorumMemberOpt
 absl::StatusOr<std::unique_ptr<QuorumMember>> service::OpenGrpcMember(QuorumMemberOptions options,
                                                                       const NetworkWrapper& wrap) {
   GrpcListener* listener = nullptr;
-  const bool use_tcp = options.listener.serve_tcp;
   service::MemberNetwork network;
   network.listen = [&listener](GrpcListenerOptions wanted) -> absl::StatusOr<std::unique_ptr<TcpListener>> {
     absl::StatusOr<std::unique_ptr<GrpcListener>> made = GrpcListener::Create(std::move(wanted));
@@ -23,15 +22,15 @@ absl::StatusOr<std::unique_ptr<QuorumMember>> service::OpenGrpcMember(QuorumMemb
     listener = made->get();
     return std::unique_ptr<TcpListener>(*std::move(made));
   };
-  network.make_transport = [&listener, use_tcp](TcpTransportOptions wanted) {
-    GrpcTransportOptions transport;
-    transport.listener = listener;
-    transport.log_sink = std::move(wanted.log_sink);
-    transport.authorize_peer = std::move(wanted.authorize_peer);
-    transport.prefer_tcp = use_tcp;
-    return NewGrpcTransport(std::move(transport));
-  };
-  network.grpc = WithGrpc();
+  network.make_transport = &NewTcpTransport;
+  if (options.use_grpc) {
+    network.make_transport = [&listener](TcpTransportOptions wanted) {
+      return NewGrpcTransport({.listener = listener,
+                               .log_sink = std::move(wanted.log_sink),
+                               .authorize_peer = std::move(wanted.authorize_peer)});
+    };
+    network.grpc = &GrpcLinks;
+  }
   if (options.attach != nullptr) {
     options.attach_rpc = [&listener, attach = std::move(options.attach), attach_rpc = std::move(options.attach_rpc)](
                              QuorumNode* node, RpcServer* server) {

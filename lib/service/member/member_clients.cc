@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "service/client/socket_links.h"
-
 namespace quorate::service {
 namespace {
 
@@ -22,13 +20,14 @@ MemberAccess::Operation MemberOperationOf(ProposalAccess::Operation operation) {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<MemberService>> ServeClients(const RemoteClients& clients, TcpListener* listener,
-                                                            const GrpcLinks* grpc, const MemberService::Parts& parts) {
+                                                            MakeGrpcLinks grpc, const MemberService::Parts& parts) {
   ProposalServiceOptions options{.node = parts.node,
                                  .query = clients.query,
                                  .leader_endpoint = clients.leader_endpoint,
                                  .executors = parts.executors,
                                  .log_sink = parts.log_sink,
-                                 .deferrable_query = clients.deferrable_query};
+                                 .deferrable_query = clients.deferrable_query,
+                                 .use_grpc = grpc != nullptr};
   if (parts.authorize != nullptr) {
     options.authorize = [authorize = parts.authorize](const ProposalAccess& access) {
       return authorize({MemberOperationOf(access.operation), access.principal});

@@ -9,14 +9,13 @@
 #include "absl/status/statusor.h"
 #include "quorate/member_service.h"
 #include "quorate/transport_adapters.h"
+#include "service/client/socket_links.h"
 
 namespace quorate::service {
 
-struct GrpcLinks;
-
-// `grpc` may be null.
+// The service forwards over gRPC unless `grpc` is null.
 absl::StatusOr<std::unique_ptr<MemberService>> ServeClients(const RemoteClients& clients, TcpListener* listener,
-                                                            const GrpcLinks* grpc, const MemberService::Parts& parts);
+                                                            MakeGrpcLinks grpc, const MemberService::Parts& parts);
 
 }  // namespace quorate::service
 

@@ -10,15 +10,14 @@
 
 #include "absl/status/statusor.h"
 #include "quorate/quorum_member.h"
+#include "service/client/socket_links.h"
 
 namespace quorate::service {
-
-struct GrpcLinks;
 
 struct MemberNetwork {
   std::function<absl::StatusOr<std::unique_ptr<TcpListener>>(TcpListenerOptions)> listen = {};
   std::function<std::unique_ptr<Transport>(TcpTransportOptions)> make_transport = {};
-  const GrpcLinks* grpc = nullptr;  // for the forwarder of `clients`
+  MakeGrpcLinks grpc = nullptr;  // null unless the member has `use_grpc`
 };
 
 // Opens the member. `options.attach` is ignored.

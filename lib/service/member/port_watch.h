@@ -9,7 +9,7 @@
 
 #include "quorate/member_service.h"
 #include "quorate/transport_adapters.h"
-#include "transport/tcp_server.h"
+#include "transport/tcp_listener.h"
 
 namespace quorate::service {
 
@@ -17,7 +17,7 @@ namespace quorate::service {
 template <typename Owner>
 class PortWatch final : public MemberService {
  public:
-  PortWatch(TcpListener& port, Owner* owner) : server_(*port.tcp_server()) {
+  PortWatch(TcpListener& port, Owner* owner) : server_(transport::ServerOf(port)) {
     server_.WatchLimit([owner](const std::optional<HealthProblem>& problem) {
       problem.has_value() ? owner->RaiseHealthProblem(*problem) : owner->ClearHealthProblem("limit_reached");
     });

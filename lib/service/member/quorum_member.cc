@@ -32,7 +32,7 @@
 #include "service/member/own_methods.h"
 #include "service/member/port_watch.h"
 #include "service/member/safe_start.h"
-#include "transport/tcp_server.h"
+#include "transport/tcp_listener.h"
 
 namespace quorate {
 namespace {
@@ -148,6 +148,10 @@ class QuorumMemberImpl final : public QuorumMember {
     MemberService::Parts parts = ServicePartsOf(options);
     parts.node = node_.get();
     parts.port = listener_.get();
+    parts.make_rpc_client = [tls = parts.tls, grpc = network.grpc]() -> absl::StatusOr<std::unique_ptr<RpcClient>> {
+      if (grpc != nullptr) return grpc({.tls = tls}).make_rpc();
+      return NewTcpRpcClient({.tls = tls});
+    };
     absl::Status status;
     for (const MemberService::Factory* make : {&options.http, &options.admin}) {
       if (status.ok() && *make != nullptr) status = Keep((*make)(parts));
@@ -169,7 +173,7 @@ class QuorumMemberImpl final : public QuorumMember {
   absl::Status AttachOwnMethods(const QuorumMemberOptions& options) {
     const auto methods = std::make_shared<service::OwnMethods>(options);
     if (options.attach_rpc != nullptr) {
-      listener_->tcp_server()->guard().SetWrapper(std::bind_front(&service::OwnMethods::Guarded, methods));
+      transport::ServerOf(*listener_).guard().SetWrapper(std::bind_front(&service::OwnMethods::Guarded, methods));
       if (absl::Status attached = options.attach_rpc(node_.get(), listener_.get()); !attached.ok()) return attached;
     }
     return methods->Check();
@@ -264,7 +268,7 @@ class QuorumMemberImpl final : public QuorumMember {
   std::vector<std::unique_ptr<MemberService>> services_ QUORATE_GUARDED_BY(services_mutex_);
 };
 
-// Like ReadBarrierAndWait, but keeps its deadline even while the apply thread is busy and can't deliver the result.
+// Waits for a ReadBarrier, and keeps its deadline even while the apply thread is busy and can't deliver the result.
 absl::Status AwaitBarrier(QuorumNode& node, Instant deadline) {
   // The node accepts only a positive, finite timeout.
   const absl::Duration timeout = std::clamp(deadline - SystemClock()->Now(), absl::Milliseconds(1), absl::Minutes(1));
@@ -315,9 +319,9 @@ absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::OpenTcp(QuorumMember
         Reason::kInvalidArgument, Outcome::kNotApplied,
         "QuorumMemberOptions::attach needs a port that serves gRPC: call QuorumMember::Open, or set attach_rpc");
   }
-  if (options.admin != nullptr) {
+  if (options.use_grpc) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "QuorumMemberOptions::admin needs a port that serves gRPC: call QuorumMember::Open");
+                     "QuorumMemberOptions::use_grpc needs a port that serves gRPC: call QuorumMember::Open");
   }
   return service::OpenMember(std::move(options), {&TcpListener::Create, &NewTcpTransport});
 }

@@ -99,8 +99,8 @@ service::NetworkWrapper MakeIsolatable(TestIncarnation* run, QuorumMemberOptions
 
 absl::StatusOr<std::unique_ptr<QuorumMember>> OpenTcpTestMember(QuorumMemberOptions options,
                                                                 const service::NetworkWrapper& wrap) {
-  if (options.attach != nullptr || options.admin != nullptr) {
-    return BadTestMember(options.id.value(), "needs gRPC for attach or admin: call TestQuorum::CreateWithGrpc");
+  if (options.attach != nullptr || options.use_grpc) {
+    return BadTestMember(options.id.value(), "needs gRPC for attach or use_grpc: call TestQuorum::CreateWithGrpc");
   }
   return service::OpenMember(std::move(options), wrap({&TcpListener::Create, &NewTcpTransport}));
 }

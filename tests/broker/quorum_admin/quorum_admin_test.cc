@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,8 +17,10 @@
 #include "quorate/admin_client.h"
 #include "quorate/blocking.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/member_checks.h"
 #include "quorate/quorum_member.h"
 #include "quorate/system.h"
+#include "quorate/test_quorum.h"
 #include "quorate/testing/manual_executor.h"
 #include "support/catch.h"
 #include "support/idle_node.h"
@@ -26,6 +29,8 @@
 
 namespace quorate {
 namespace {
+
+using matchers::Contains;
 
 struct Sum final : StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
@@ -113,7 +118,7 @@ TEST_CASE("An application opens each member with one call, and an operator descr
     INFO(proposed.status());
     REQUIRE(proposed.ok());
     for (Host& host : hosts) {
-      REQUIRE(ReadBarrierAndWait(*host.member->node(), absl::Seconds(30)).ok());
+      REQUIRE(host.member->Read([] { return true; }, absl::Seconds(30)).ok());
       CHECK(host.sum.total == 11);
     }
 
@@ -143,7 +148,7 @@ TEST_CASE("An application opens each member with one call, and an operator descr
   // After a restart, the members read their identities from their directories.
   std::vector<Host> again(2);
   for (int i = 0; i < 2; ++i) REQUIRE(disks.Open(i, &again[static_cast<size_t>(i)]).ok());
-  REQUIRE(ReadBarrierAndWait(*again[1].member->node(), absl::Seconds(30)).ok());
+  REQUIRE(again[1].member->Read([] { return true; }, absl::Seconds(30)).ok());
   CHECK(again[1].sum.total == 11);
 
   // The third member starts on a new disk, with a new directory id. The voter list still names the old directory id,
@@ -158,6 +163,48 @@ TEST_CASE("An application opens each member with one call, and an operator descr
   CHECK_FALSE(replaced.member->node()->Describe().is_voter);
   replaced.Stop().IgnoreError();
   for (Host& host : again) host.Stop().IgnoreError();
+}
+
+// Three members that serve AdminCommands, and hold the same state.
+std::unique_ptr<TestQuorum> AdministeredQuorum(bool use_grpc, const std::optional<TlsOptions>& tls) {
+  const auto configure = [use_grpc, tls](int /*id*/, QuorumMemberOptions& options) {
+    const auto sum = std::make_shared<Sum>();
+    options.state_machine = sum.get();
+    options.digest = [] { return "same"; };
+    options.admin = AdminCommands();
+    options.tls = tls;
+    options.use_grpc = use_grpc;
+    return sum;
+  };
+  return (use_grpc ? TestQuorum::CreateWithGrpc(3, configure) : TestQuorum::Create(3, configure)).value();
+}
+
+TEST_CASE("Every member takes admin commands, with and without gRPC", "[requests]") {
+  const bool use_grpc = GENERATE(false, true);
+  const TlsCertificate authority = *MakeCertificateAuthority({.subject = "authority"});
+  std::optional<TlsOptions> tls;
+  if (GENERATE(false, true))
+    tls = TlsOptionsOf(*IssueCertificate(authority, {.subject = "member", .hosts = {"127.0.0.1"}}), authority);
+  const auto quorum = AdministeredQuorum(use_grpc, tls);
+  for (int id = 1; id <= 3; ++id) {
+    const Endpoint member{"", "127.0.0.1", quorum->member(id)->port()};
+    const auto admin = (use_grpc ? AdminClient::Create : AdminClient::CreateTcp)(
+        {.servers = {member}, .security = {.tls = tls}, .use_grpc = use_grpc});
+    const absl::StatusOr<QuorumDescription> described = admin.value()->DescribeQuorum();
+    REQUIRE(described.status() == absl::OkStatus());
+    CHECK(described->role == ReplicaRole::kLeader);
+    CHECK(admin.value()->TransferLeadership(NodeId(id), {}) == absl::OkStatus());
+    CHECK(CompareMembers({member}, absl::Seconds(30), tls, use_grpc).value().all_agree);
+  }
+}
+
+TEST_CASE("An admin client refuses a use_grpc that it can't follow", "[requests]") {
+  const Endpoint server{"", "127.0.0.1", 9093};
+  const auto refusal = [](const auto& made) { return std::string(made.status().message()); };
+  CHECK_THAT(refusal(AdminClient::CreateTcp({.servers = {server}, .use_grpc = true})), Contains("use Create"));
+  const ClientSecurity login{.sasl = SaslOptions{SaslMechanism::kPlain, "alice", "secret"}};
+  CHECK_THAT(refusal(AdminClient::Create({.servers = {server}, .security = login, .use_grpc = true})),
+             Contains("no SASL"));
 }
 
 TEST_CASE("M-80: QuorumAdmin takes its requests away from a replaced leader", "[requests]") {

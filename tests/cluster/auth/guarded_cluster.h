@@ -13,6 +13,7 @@
 #include "cluster/requests/methods.h"
 #include "cluster/server/rpc_replica_channel.h"
 #include "node/records_fixture.h"
+#include "transport/in_process.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
 #include "wire/messages/fetch.h"
@@ -39,7 +40,7 @@ class GuardedCluster : public RecordsCluster {
 
   absl::StatusOr<std::string> CallAs(const std::string& user, const Endpoint& to, absl::string_view method,
                                      std::string payload) {
-    const std::unique_ptr<RpcClient> client = network().MakeRpcClientAs("User:" + user);
+    const std::unique_ptr<RpcClient> client = transport::MakeRpcClientAs(network(), "User:" + user);
     std::optional<absl::StatusOr<std::string>> response;
     client->Call(to, method, std::move(payload), absl::Seconds(20),
                  [&](absl::StatusOr<std::string> bytes) { response = std::move(bytes); });

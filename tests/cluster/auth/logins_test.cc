@@ -71,7 +71,7 @@ TEST_CASE("A deleted credential's connections close, and no others", "[logins]")
   LogIn(of_alice, alice);
   LogIn(of_bob, cluster->AddUser("bob").value().sasl.value());
   const auto rpc = transport::NewTcpRpcClient({.connect_timeout = kLoginsWait},
-                                              {.login = std::make_shared<security::SaslLogin>(alice)}, nullptr)
+                                              {.login = std::make_shared<security::SaslLogin>(alice)})
                        .value();
   const auto list_topics = [&] {
     const auto send = [&](auto done) {

@@ -220,7 +220,7 @@ TEST_CASE("Frozen bootstrap servers don't use up a call's time", "[client]") {
   const SilentPort one, two;
   ScriptedBroker broker;
   broker.Start();
-  // A client that waited for both a Kafka handshake and a gRPC handshake would lose six seconds on each frozen server.
+  // A client that waited for both a Kafka handshake and an RPC would lose six seconds on each frozen server.
   // The two frozen servers would then use up the whole timeout.
   const auto admin =
       *AdminClient::Create({.servers = {one.endpoint, two.endpoint, broker.endpoint()}, .timeout = absl::Seconds(12)});

@@ -8,6 +8,7 @@
 #include "quorate/transport_adapters.h"
 #include "support/catch.h"
 #include "support/wait.h"
+#include "transport/tcp_listener.h"
 #include "wire/messages/metadata.h"
 
 namespace quorate::kafka {
@@ -30,7 +31,7 @@ TEST_CASE("A gRPC client and a Kafka client on one port", "[kafka]") {
   const std::unique_ptr<GrpcListener> listener = *GrpcListener::Create(std::move(options));
   listener->Handle("/test/Echo",
                    [](RpcRequest request, RpcReply reply) { std::move(reply)(std::move(request.payload)); });
-  REQUIRE(listener->ServeKafka(server->Listener("EXTERNAL", kBrokerListeners)));
+  transport::OwnListener::Of(*listener).ServeKafka(server->Listener("EXTERNAL", kBrokerListeners));
   REQUIRE(listener->Start().ok());
 
   TestClient kafka(listener->port());

@@ -24,7 +24,7 @@ namespace {
 
 class KafkaAdminClient final : public Recognizable<KafkaAdminClient, AdminClient> {
  public:
-  KafkaAdminClient(AdminClientOptions options, GrpcFallback fallback) : cluster_(std::move(options), fallback) {}
+  explicit KafkaAdminClient(AdminClientOptions options) : cluster_(std::move(options)) {}
 
   ClusterClient* cluster() { return &cluster_; }
 
@@ -273,8 +273,8 @@ class KafkaAdminClient final : public Recognizable<KafkaAdminClient, AdminClient
 
 }  // namespace
 
-std::unique_ptr<AdminClient> NewAdminClient(AdminClientOptions options, GrpcFallback fallback) {
-  return std::make_unique<KafkaAdminClient>(std::move(options), fallback);
+std::unique_ptr<AdminClient> NewAdminClient(AdminClientOptions options) {
+  return std::make_unique<KafkaAdminClient>(std::move(options));
 }
 
 ClusterClient* ClusterClientOf(AdminClient& admin) {
@@ -302,7 +302,11 @@ absl::StatusOr<std::unique_ptr<AdminClient>> AdminClient::CreateTcp(AdminClientO
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      "CreateTcp has no OAUTHBEARER: link quorate::client, and use Create");
   }
-  return client::NewAdminClient(std::move(options), nullptr);
+  if (options.use_grpc) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "CreateTcp has no use_grpc: link quorate::client, and use Create");
+  }
+  return client::NewAdminClient(std::move(options));
 }
 
 }  // namespace quorate

@@ -3,8 +3,8 @@
 // Declares the functions that implement most of AdminClient's calls, grouped by source file. quorate/admin_client.h
 // documents them.
 //
-// The calls that change topics or elect leaders use Kafka's APIs. They fall back to gRPC if the server runs an earlier
-// quorate release (Server::needs_rpc).
+// The calls that change topics or elect leaders use Kafka's APIs. They use admin.proto instead if the server is reached
+// by RPCs (Server::needs_rpc).
 //
 // Some other calls need a feature that Kafka's API lacks: a linearizable read, a timeout, an extra field or a dry run.
 // If the server runs quorate, those calls use quorate's own admin service (admin.proto). If the server runs Apache

@@ -92,7 +92,7 @@ absl::Status DescribeSome(ClusterClient& cluster, const Route& route, absl::Dura
 }
 
 // Leaves each broker only the listener through which the client has come, because another one may need another login.
-// If a controller or a gRPC server answers, all listeners stay.
+// If a controller answers, or a server by RPC, all listeners stay.
 void KeepOwnListener(ClusterClient& cluster, std::vector<BrokerDescription>* brokers) {
   if (std::ranges::none_of(*brokers, [](const BrokerDescription& one) { return one.endpoints.size() > 1; })) return;
   const auto attempt = [&](const Server& server) -> absl::StatusOr<wire::DescribeClusterResponse> {
