@@ -51,15 +51,6 @@ inline absl::StatusOr<Proposed> ProposeAndWait(QuorumNode& node, Proposal propos
 inline absl::StatusOr<SessionId> OpenSessionAndWait(QuorumNode& node, absl::Duration timeout = absl::Seconds(5)) {
   return Await<absl::StatusOr<SessionId>>([&](auto done) { node.OpenSession(timeout, std::move(done)); });
 }
-inline absl::StatusOr<Offset> ReadBarrierAndWait(QuorumNode& node, absl::Duration timeout = absl::Seconds(5)) {
-  return Await<absl::StatusOr<Offset>>([&](auto done) { node.ReadBarrier(timeout, std::move(done)); });
-}
-inline absl::Status AddVoterAndWait(QuorumNode& node, Voter voter, VoterChangeOptions options = {}) {
-  return Await<absl::Status>([&](auto done) { node.AddVoter(std::move(voter), options, std::move(done)); });
-}
-inline absl::Status RemoveVoterAndWait(QuorumNode& node, const ReplicaKey& key, VoterChangeOptions options = {}) {
-  return Await<absl::Status>([&](auto done) { node.RemoveVoter(key, options, std::move(done)); });
-}
 inline absl::Status TransferLeadershipAndWait(QuorumNode& node, std::optional<NodeId> to = std::nullopt,
                                               absl::Duration timeout = absl::Seconds(5)) {
   return Await<absl::Status>([&](auto done) { node.TransferLeadership(to, timeout, std::move(done)); });

@@ -166,20 +166,6 @@ struct NodeSecurity {
   [[nodiscard]] const ListenerSecurity& Of(absl::string_view listener) const;
 };
 
-// ---- SCRAM (RFC 5802) ------------------------------------------------------------------------------------
-// In the functions below, `mechanism` must be a SCRAM mechanism. With any other, the keys come out empty and match no
-// password.
-
-// Returns 25 random letters and digits, for a salt or a password. Returns an empty string if the system's random number
-// generator fails.
-std::string RandomSecret();
-// Runs PBKDF2, which takes milliseconds. As in Kafka, the password's UTF-8 bytes aren't normalised.
-std::string SaltPassword(SaslMechanism mechanism, absl::string_view password, absl::string_view salt,
-                         int32_t iterations);
-// Derives the stored key and the server key from the result of SaltPassword.
-ScramCredential MakeScramCredential(SaslMechanism mechanism, absl::string_view salted_password, std::string salt,
-                                    int32_t iterations);
-
 }  // namespace quorate
 
 #endif  // QUORATE_SECURITY_H_

@@ -21,6 +21,7 @@
 #ifndef QUORATE_SECURITY_SASL_H_
 #define QUORATE_SECURITY_SASL_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -32,6 +33,24 @@
 #include "absl/strings/string_view.h"
 #include "base/mutex.h"
 #include "quorate/security.h"
+
+namespace quorate {
+
+// Returns 25 random letters and digits, for a salt or a password. Returns an empty string if the system's random number
+// generator fails.
+std::string RandomSecret();
+
+// In the next two functions, `mechanism` must be a SCRAM mechanism (RFC 5802). With any other, the keys come out empty
+// and match no password.
+//
+// Runs PBKDF2, which takes milliseconds. As in Kafka, the password's UTF-8 bytes aren't normalised.
+std::string SaltPassword(SaslMechanism mechanism, absl::string_view password, absl::string_view salt,
+                         int32_t iterations);
+// Derives the stored key and the server key from the result of SaltPassword.
+ScramCredential MakeScramCredential(SaslMechanism mechanism, absl::string_view salted_password, std::string salt,
+                                    int32_t iterations);
+
+}  // namespace quorate
 
 namespace quorate::security {
 

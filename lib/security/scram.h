@@ -1,7 +1,7 @@
 // File: security/scram.h
 //
 // SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) as Kafka implements them: without channel binding or SASLprep.
-// Callers start exchanges through security/sasl.h. Key derivation is in quorate/security.h.
+// Callers start exchanges through security/sasl.h, which also declares the key derivation.
 #ifndef QUORATE_SECURITY_SCRAM_H_
 #define QUORATE_SECURITY_SCRAM_H_
 

@@ -12,6 +12,7 @@
 #include "cli/harness.h"
 #include "cli/temp_dir.h"
 #include "quorate/test_cluster.h"
+#include "security/sasl.h"
 #include "support/catch.h"
 
 namespace quorate::cli {

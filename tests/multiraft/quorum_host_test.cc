@@ -181,7 +181,9 @@ TEST_CASE("M-161: a group's validate that hangs holds neither its reads nor its 
   };
   await_refusal("bad", "no write");
   const int leader = await_refusal("write hang", "before validate had returned");
-  CHECK(ReadBarrierAndWait(*hosts.running.at(leader)->Find(Shard(0))->node, absl::Seconds(30)).ok());
+  CHECK(Await<absl::StatusOr<Offset>>([&](auto done) {
+          hosts.running.at(leader)->Find(Shard(0))->node->ReadBarrier(absl::Seconds(30), std::move(done));
+        }).ok());
   returns = true;
   hosts.Write(0, "after");
 }

@@ -163,7 +163,8 @@ TEST_CASE("A member that restarts while it refills its lost disk doesn't elect a
 
   // The two may serve only if one of them has had the time to copy everything.
   for (const int id : {2, 3}) members.Start(id, options(id));
-  if (ReadBarrierAndWait(members.node(3), kSeveralElections).ok()) REQUIRE(members.count(3) == kRecords);
+  const auto barrier = [&](auto done) { members.node(3).ReadBarrier(kSeveralElections, std::move(done)); };
+  if (Await<absl::StatusOr<Offset>>(barrier).ok()) REQUIRE(members.count(3) == kRecords);
   members.Start(1, options(1));
   members.RequireReadyWith(kRecords);
 }

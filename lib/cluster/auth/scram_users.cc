@@ -20,6 +20,7 @@
 #include "quorate/security.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
+#include "security/sasl.h"
 #include "storage/directory_hold.h"
 #include "storage/layout.h"
 

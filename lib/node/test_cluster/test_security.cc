@@ -12,6 +12,7 @@
 #include "quorate/file_system.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "security/sasl.h"
 
 namespace quorate::node {
 namespace {

@@ -3,6 +3,7 @@
 #include "cluster/server/small_cluster.h"
 #include "metadata/image_state.h"
 #include "quorate/security.h"
+#include "security/sasl.h"
 #include "support/catch.h"
 #include "wire/messages/security.h"
 

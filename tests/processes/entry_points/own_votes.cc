@@ -121,7 +121,9 @@ class OwnVotesEntry final : public EntryPoint {
     const absl::Status started = node_->Start();
     return started.ok() ? listener_->Start() : started;
   }
-  absl::Status WaitUntilReady(absl::Duration timeout) override { return ReadBarrierAndWait(*node_, timeout).status(); }
+  absl::Status WaitUntilReady(absl::Duration timeout) override {
+    return Await<absl::StatusOr<Offset>>([&](auto done) { node_->ReadBarrier(timeout, std::move(done)); }).status();
+  }
   absl::Status WaitUntilInSync(absl::Duration timeout) override { return node_->WaitUntilInSync(timeout); }
   absl::Status Shutdown() override {
     absl::Status status = node_->Shutdown(kCallTimeout);

@@ -9,6 +9,7 @@
 #include "cluster/client/admin/sorting.h"
 #include "cluster/client/errors.h"
 #include "cluster/client/security_wire.h"
+#include "security/sasl.h"
 #include "wire/messages/security.h"
 
 namespace quorate::client {

@@ -15,6 +15,7 @@
 #include "quorate/limits.h"
 #include "quorate/security.h"
 #include "quorate/status.h"
+#include "security/sasl.h"
 #include "wire/messages/security.h"
 
 namespace quorate::kafka {
