@@ -53,6 +53,9 @@
 
 namespace quorate {
 class DataPlane;  // quorate/data_plane.h
+namespace net {
+class ConnectionHandler;
+}  // namespace net
 namespace node {
 class ApiHook;
 class RecordAccess;
