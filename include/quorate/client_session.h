@@ -31,8 +31,7 @@
 
 namespace quorate {
 
-// Identifies a session. Treat it as opaque: `offset` is a random number and no place in the
-// log.
+// Identifies a session. Treat it as opaque: `offset` is a random number and no place in the log.
 struct SessionId {
   Epoch epoch = {};
   Offset offset = {};  // 0 means no session

@@ -20,8 +20,8 @@
 //
 // Members exchange their versions when they connect. A member that sends no version, as quorate 0.1 does, counts as
 // version 0. The leader notes the agreed version in the log, where it stands in for members that are down after a
-// restart. The log also keeps the highest version that a proposal has named, and a program
-// below it stops. So name the version in either case. docs/manual/second-release.md has the whole procedure.
+// restart. The log also keeps the highest version that a proposal has named, and a program below it stops. So name the
+// version in either case. docs/manual/second-release.md has the whole procedure.
 #ifndef QUORATE_HOST_VERSION_H_
 #define QUORATE_HOST_VERSION_H_
 

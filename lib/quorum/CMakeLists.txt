@@ -1,6 +1,6 @@
 quorate_room(quorum
   SOURCES calls/calls.cc apply/catch_up.cc health/observed_problems.cc apply/commit_feed.cc engine.cc engine_context.cc
-          health/health.cc host_node.cc versions/host_version.cc versions/level_floor.cc versions/level_gate.cc disk/log_driver.cc
+          health/health.cc host_node.cc versions/host_version.cc versions/level_gate.cc disk/log_driver.cc
           membership/member_survey.cc peer_links.cc pending.cc calls/pending_reads.cc quorum_node.cc recover.cc
           snapshots/snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc calls/session_table.cc
           watchers.cc apply/local_call.cc calls/early_calls.cc apply/read_watch.cc comparison/soundness.cc
@@ -18,5 +18,5 @@ quorate_room(quorum
           comparison/digest_taker.cc readers/reader_pool.cc readers/readers.cc
   COLD_SOURCES recovery/quorum_recovery.cc recovery/new_quorum.cc recovery/backup_files.cc recovery/backup_taker.cc
           recovery/prepared_restore.cc repair/covered_damage.cc disk/directory_role.cc membership/own_endpoints.cc
-          membership/roll_call.cc health/lead_bars.cc comparison/routine_comparisons.cc
+          membership/roll_call.cc health/lead_bars.cc comparison/routine_comparisons.cc versions/level_floor.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

@@ -33,7 +33,6 @@ class IdleNode : public QuorumNode {
     QuorumDescription description;
     description.self.id = id;
     description.cluster_id = cluster;
-    description.level = level;
     description.epoch = leadership_.epoch;
     description.leader = leadership_.leader;
     description.leader_endpoint = leadership_.endpoint;
@@ -53,7 +52,6 @@ class IdleNode : public QuorumNode {
 
   NodeId id = kNoNode;
   ClusterId cluster;
-  int16_t level = 0;
 
  private:
   mutable std::mutex mutex_;  // guards the members below

@@ -35,8 +35,6 @@ using requests::Row;
 using requests::TransferLeadershipRequest;
 
 constexpr absl::Duration kLeaderCheckInterval = absl::Milliseconds(50);
-// Members of an earlier release would refuse a request with a stamp.
-constexpr int16_t kAdminStampsLevel = 4;
 
 absl::Status Stopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this member is stopping"); }
 
@@ -144,9 +142,7 @@ class Core {
           now.leader == kNoNode ? "no leader is known" : absl::StrCat("node ", now.leader.value(), " leads");
       return std::move(reply)(MakeError(detail, absl::StrCat("node ", now.self.id.value(), " doesn't lead; ", who)));
     }
-    std::string payload = call.payload;
-    if (now.level >= kAdminStampsLevel)
-      payload.insert(0, requests::EncodeStamp({now.cluster_id, now.leader, now.epoch, now.self.id}));
+    std::string payload = requests::EncodeStamp({now.cluster_id, now.leader, now.epoch, now.self.id}) + call.payload;
     requests::MarkForwarded(&payload);
     std::unique_lock<std::mutex> lock(mutex_);
     if (rpc_ == nullptr) {

@@ -254,7 +254,6 @@ TEST_CASE("A request that QuorumAdmin passes on names its cluster and its epoch"
   const auto own_port = network->MakeRpcServer(here);
   const auto other_port = network->MakeRpcServer(there);
   testing::IdleNode follower, addressee;
-  follower.level = kQuorumLevelMax;
   follower.Learn({Epoch(1), NodeId(1), there});
   addressee.id = NodeId(1);
   const bool is_stranger = GENERATE(false, true);
