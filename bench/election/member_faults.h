@@ -30,8 +30,6 @@ class CuttableTransport final : public Transport, private PeerHandler {
   // What broke or came to stand meanwhile is said now.
   void Heal();
 
-  [[nodiscard]] bool carries_standing() const override { return inner_->carries_standing(); }
-  [[nodiscard]] bool carries_repairs() const override { return inner_->carries_repairs(); }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override;
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
   void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }

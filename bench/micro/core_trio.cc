@@ -98,6 +98,7 @@ Message CoreTrio::Between(int from, int to, MessageBody body) const {
   message.request_incarnation = sender.incarnation;
   message.request_id = 1;
   message.body = std::move(body);
+  message.standing = {.history = sender.core->history().id, .bound = true};
   return message;
 }
 

@@ -99,8 +99,6 @@ class UnixTransport final : public q::Transport {
   }
 
   // PeerCodec carries every field.
-  [[nodiscard]] bool carries_standing() const override { return true; }
-  [[nodiscard]] bool carries_repairs() const override { return true; }
 
   absl::Status Start(const q::TransportIdentity& identity, q::PeerHandler* handler) override {
     const std::lock_guard<std::mutex> lock(life_);

@@ -4,8 +4,7 @@
 // therefore draws a random history id, and members of different histories refuse each other.
 // docs/internals/history.md has the rules.
 //
-// Only an application with its own ElectionStateStore or Transport needs the two structs. It keeps or carries their
-// fields unchanged, and says so through keeps_standing() and carries_standing(). All types are plain values.
+// The two structs are parts of an ElectionState and of a Message. All types are plain values.
 #ifndef QUORATE_HISTORY_H_
 #define QUORATE_HISTORY_H_
 

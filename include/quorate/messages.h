@@ -191,7 +191,7 @@ struct Message {
   IncarnationId request_incarnation;
   uint64_t request_id = 0;
   MessageBody body;
-  // The sender's. nullopt from a release before 0.4, and from a node whose store or transport lacks it.
+  // The sender's. Every message of a Raft core has it, and a core drops one that has lost it.
   std::optional<Standing> standing = {};
 
   // Responses travel back on the connection that brought the request.

@@ -36,7 +36,7 @@ struct ElectionState {
   Epoch epoch = {};
   ReplicaKey voted_for = {};     // id kNoNode: nobody in this epoch yet
   NodeId leader = kNoNode;       // for information; a restarted leader never leads again in its epoch
-  StoredStanding standing = {};  // see ElectionStateStore::keeps_standing
+  StoredStanding standing = {};  // its place in the quorum's history
   friend bool operator==(const ElectionState&, const ElectionState&) = default;
 };
 
@@ -47,18 +47,20 @@ struct StoreOwner {
   friend bool operator==(const StoreOwner&, const StoreOwner&) = default;
 };
 
+// The bytes in which an ElectionStateStore gets `state`. For a store whose file is still from release 1.1, when stores
+// kept the fields: Load returns these bytes for it. Leave `standing` as it is if the file lacks it.
+std::string ElectionStateToBytes(const ElectionState& state);
+
+// Keeps one small value: the replica's ElectionState, as opaque bytes of any values. A later release may add to them.
 class ElectionStateStore {
  public:
   virtual ~ElectionStateStore() = default;
   // nullopt: it doesn't know. A node refuses to run on what is another's. Asked before Load or Open.
   [[nodiscard]] virtual std::optional<StoreOwner> owner() const { return std::nullopt; }
-  // nullopt only for a directory that was just formatted. Damage is an error, never "empty".
-  virtual absl::StatusOr<std::optional<ElectionState>> Load() = 0;
-  // `done(OK)` means: on disk. A vote leaves the node only after it.
-  virtual void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
-  // Whether Load returns ElectionState::standing as it was stored. Otherwise the node can't tell a lost disk or another
-  // history from its own quorum, and logs that at each start (quorate/history.h).
-  [[nodiscard]] virtual bool keeps_standing() const { return false; }
+  // The newest bytes. nullopt only for a directory that was just formatted. Damage is an error, never "empty".
+  virtual absl::StatusOr<std::optional<std::string>> Load() = 0;
+  // Replaces the bytes atomically. `done(OK)` means: on disk. A vote leaves the node only after it.
+  virtual void Store(const std::string& bytes, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 };
 
 struct LogBounds {

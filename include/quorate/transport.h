@@ -29,7 +29,7 @@ namespace quorate {
 struct PeerIntroduction {
   ReplicaKey peer = {};
   IncarnationId incarnation = {};  // zero: not known
-  // As in TransportIdentity; 0 from a release or a transport that doesn't say it.
+  // Both as in the peer's TransportIdentity.
   int16_t quorate_version = 0;
   int32_t host_version = 0;
   std::string address = {};  // from where it came, or where it was found; for people
@@ -61,19 +61,9 @@ class PeerHandler {
   virtual void OnPeerDisconnected(NodeId peer) = 0;
   // A connection that we opened to `peer` stands.
   virtual void OnPeerConnected(NodeId peer) = 0;
-  // `peer` said who it is, on a connection that either side opened; before anything else comes from it.
-  // `quorate_version` is as in TransportIdentity; 0 from a release or a transport that doesn't say it. An error refuses
-  // the connection; its message is shown on both sides.
-  virtual absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) {
-    (void)peer;
-    (void)quorate_version;
-    return absl::OkStatus();
-  }
-  // The same with all that the peer said, and the one to call: through the other, every peer has host version 0. It
-  // comes on each new connection, before OnPeerConnected. Without it, no client session can be opened.
-  virtual absl::Status OnIntroduction(const PeerIntroduction& introduction) {
-    return OnPeerIntroduced(introduction.peer, introduction.quorate_version);
-  }
+  // A peer said who it is, on a new connection that either side opened. It comes before OnPeerConnected, and before
+  // anything else from that peer. An error refuses the connection; its message is shown on both sides.
+  virtual absl::Status OnIntroduction(const PeerIntroduction& /*introduction*/) { return absl::OkStatus(); }
   // Optional for a transport: call it when a message has arrived in part, and about every 10 ms while more of it comes.
   // Without it, a leader whose message takes longer than the followers' timeout seems silent, and is replaced.
   virtual void OnPeerMessagePart(const PeerMessagePart& /*part*/) {}
@@ -112,12 +102,6 @@ class Transport {
 
   // Closes everything, waits for handler calls that run. Idempotent.
   virtual void Stop() = 0;
-  // Whether Message::standing arrives as it was sent. See ElectionStateStore::keeps_standing.
-  [[nodiscard]] virtual bool carries_standing() const { return false; }
-
-  // Whether the fields named `repair` arrive (quorate/messages.h). If not, a damaged member gets no copy from its
-  // peers, and a follower can't Write.
-  [[nodiscard]] virtual bool carries_repairs() const { return false; }
 };
 
 // ---- Requests with one answer: admin, broker and forwarded requests --------------------------------

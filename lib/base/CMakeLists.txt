@@ -2,7 +2,7 @@
 quorate_room(base
   SOURCES batch.cc cluster_name.cc crc32c.cc crc64.cc invariant.cc java_escapes.cc lasting_condition.cc acl.cc client_quota.cc
           metrics.cc partition_of_key.cc portable_crc.cc response_budget.cc status.cc strand.cc types.cc utf8.cc voter_check.cc
-  COLD_SOURCES cluster_identity.cc endpoint_text.cc java_regex.cc log_levels.cc metrics_builder.cc problem_list.cc prometheus_text.cc
+  COLD_SOURCES cluster_identity.cc election_state.cc endpoint_text.cc java_regex.cc log_levels.cc metrics_builder.cc problem_list.cc prometheus_text.cc
                problem_kinds.cc recent_problems.cc roll.cc session_id.cc
   DEPENDS absl::status absl::statusor absl::strings absl::time absl::span absl::any_invocable absl::function_ref
           absl::flat_hash_map absl::btree absl::hash absl::inlined_vector absl::str_format)

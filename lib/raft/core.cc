@@ -24,6 +24,7 @@
 #include "quorate/status.h"
 #include "raft/core_state.h"
 #include "raft/epoch_gaps.h"
+#include "raft/probes.h"
 #include "raft/protocol.h"
 #include "raft/roles.h"
 #include "raft/round_trips.h"
@@ -155,6 +156,7 @@ class CoreImpl final : public Core {
   void RunTimers();
   bool IsForUs(const Message& message) const;
   bool HaltIfLeftBehind(const Message& message);
+  void HearOfRepair(const Message& message);
   void PriorityChanged(absl::Duration relief_in);
   void UpdatePeers();
   Peers::Addresses WantedPeers() const;
@@ -217,11 +219,9 @@ void CoreImpl::Start(Instant now) {
   if (led) QUORATE_MARK("C-19");
   if (state_.log.end().epoch > state_.epoch) roles_.EnterEpoch(state_.log.end().epoch, ReplicaKey(), LeaderInfo());
   roles_.BecomeUnattached(state_.epoch);
-  if (state_.config.keeps_history) {
-    UpdatePeers();
-    protocol_.founding.Step();
-    state_.effects.history_changed = true;
-  }
+  UpdatePeers();
+  protocol_.founding.Step();
+  state_.effects.history_changed = true;
   if (protocol_.candidacy.MayLead() && state_.voters_in_force().IsSoleVoter(state_.config.self)) {
     if (state_.lost_records.Lacks(state_.log.end())) {
       return roles_.HaltWith(
@@ -321,21 +321,21 @@ bool CoreImpl::IsForUs(const Message& message) const {
   if (message.from.directory.is_zero()) return false;
   const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
   // Each restore and recovery skips epochs, so a newcomer may be any distance behind.
-  if (state_.log_is_empty() && message.standing.has_value() && epoch <= kJoinableEpochMax) return true;
+  if (state_.log_is_empty() && epoch <= kJoinableEpochMax) return true;
   return epoch - state_.epoch.value() <= kEpochJumpMax;
 }
 
 void CoreImpl::Receive(Instant now, const Message& message) {
   if (!Begin(now) || !IsForUs(message) || protocol_.committed.is_halting()) return;
-  if (HaltIfLeftBehind(message)) return;
+  if (KindOfProbe(message) == ProbeKind::kRepair) return HearOfRepair(message);
+  // Without a standing, no rule could tell whether the sender has lost its disk, or belongs to another history.
+  if (!message.standing.has_value() || HaltIfLeftBehind(message)) return;
   const bool answers_us = message.IsResponse() && message.request_incarnation == state_.config.incarnation;
   if (answers_us && round_trips_.Answered(state_.now, message)) FitTimeouts();
-  if (state_.config.keeps_history) {
-    if (protocol_.founding.Disregards(message)) return;
-    const bool counts = protocol_.history.Screen(message);
-    if (state_.stored.blank) protocol_.founding.Step();
-    if (!counts) return;
-  }
+  if (protocol_.founding.Disregards(message)) return;
+  const bool counts = protocol_.history.Screen(message);
+  if (state_.stored.blank) protocol_.founding.Step();
+  if (!counts) return;
   state_.leader.Spoke(state_.now, message.from.id, message.from_incarnation);
   if (message.IsResponse()) {
     // F-N08: an answer to a previous life of ours, or to somebody else.
@@ -343,6 +343,14 @@ void CoreImpl::Receive(Instant now, const Message& message) {
   }
   if (state_.config.links_are_monitored) protocol_.sleeping.On(message);
   protocol_.Deliver(message);
+}
+
+// A member that asks for a copy has no core yet, and so no standing. But it has had records.
+void CoreImpl::HearOfRepair(const Message& message) {
+  if (message.IsResponse() || !state_.stored.blank || state_.is_restoring() || protocol_.founding.Disregards(message))
+    return;
+  protocol_.history.HearOfHistory();
+  protocol_.founding.Step();
 }
 
 void CoreImpl::ReceiveResponsePart(Instant now, NodeId from, IncarnationId process, size_t bytes) {
@@ -359,7 +367,7 @@ bool CoreImpl::HaltIfLeftBehind(const Message& message) {
   const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
   if (epoch - state_.epoch.value() < kLeftBehindEpochGap || state_.log.end_offset() == Offset(0)) return false;
   // Restores skip epochs too, and their histories merely conflict with this one (M-45).
-  const Standing peer = message.standing.value_or(Standing());
+  const Standing& peer = *message.standing;
   if (state_.is_bound() && peer.bound && peer.history != state_.history() &&
       OriginOf(peer.history) == HistoryOrigin::kFounded)
     return false;
@@ -562,12 +570,10 @@ void CoreImpl::TransferLeadership(Instant now, uint64_t id, std::optional<NodeId
 
 Effects CoreImpl::TakeEffects() {
   if (state_.life != Life::kHalted) {
-    if (state_.config.keeps_history) {
-      if (Leader* role = state_.As<Leader>()) protocol_.leading.StepReadmissions(*role);
-      protocol_.history.Settle();
-      const Seat seat = protocol_.joining.seat();
-      state_.effects.history_changed |= std::exchange(seat_, seat) != seat;
-    }
+    if (Leader* role = state_.As<Leader>()) protocol_.leading.StepReadmissions(*role);
+    protocol_.history.Settle();
+    const Seat seat = protocol_.joining.seat();
+    state_.effects.history_changed |= std::exchange(seat_, seat) != seat;
     if (Leader* role = state_.As<Leader>()) protocol_.membership.StepVoterChange(*role);
     protocol_.transfers.StepTransfer();
     // Reads, pushes and peers are settled here and not in each event: what several events brought leaves together.
@@ -647,10 +653,8 @@ Peers::Addresses CoreImpl::WantedPeers() const {
 
 std::string CoreImpl::missing_records() const {
   std::vector<std::string> reasons = {protocol_.history.DescribeConflict(), protocol_.founding.Describe(),
-                                      protocol_.history.DescribeBlankVoters()};
-  if (!state_.config.keeps_history || state_.lost_records.Lacks(state_.log.end())) {
-    reasons.push_back(state_.lost_records.Describe(state_.log.end(), state_.epoch));
-  }
+                                      protocol_.history.DescribeBlankVoters(),
+                                      state_.lost_records.Describe(state_.log.end())};
   std::erase(reasons, "");
   return absl::StrJoin(reasons, "; ");
 }
@@ -666,7 +670,7 @@ HistoryStatus CoreImpl::history() const {
   const std::string node = absl::StrCat("node ", state_.config.self.id.value(), " ");
   if (state_.stored.blank || protocol_.history.on_disk().blank) {
     status.not_ready = node + "started empty, and hasn't caught up with a leader yet";
-  } else if (state_.config.keeps_history && protocol_.joining.seat() != Seat::kSettled) {
+  } else if (protocol_.joining.seat() != Seat::kSettled) {
     status.not_ready = node + protocol_.joining.DescribeWait();
     status.removed = protocol_.joining.seat() == Seat::kRemoved;
   } else if (state_.voters_in_force().notes().awaits_majority) {

@@ -26,7 +26,6 @@ CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Ra
       lost_records(recovered),
       leader(config.self.id, timing) {
   if (config.links_are_monitored && log_is_empty()) founders[config.self.id] = config.self.directory;
-  if (!config.keeps_history) return;
   if (recovered.election.has_value()) stored = recovered.election->standing;
   outbox.StampWith([this] { return standing(); });
 }

@@ -128,7 +128,7 @@ struct CoreState {
   ReplicaKey voted_for;
   Offset high_watermark;
   LostRecords lost_records;
-  StoredStanding stored;  // all false and zero unless config.keeps_history
+  StoredStanding stored;
   // M-204. It stands in for stored.founding, and ends with the process, so that no copy of the disk has it.
   HistoryId late_founding;
   bool may_found = false;  // FoundingSurvey's verdict

@@ -185,7 +185,7 @@ void Elections::On(const Message& message, const VoteResponse& response) {
   round = state_.Round();  // the answer may have ended it
   if (round == nullptr || message.request_id != round->request_id || response.error != PeerError::kNone) return;
   if (response.pre_vote != (state_.As<Prospective>() != nullptr)) return;
-  round->tally.Record(message.from, response.granted, message.standing.value_or(Standing()));
+  round->tally.Record(message.from, response.granted, *message.standing);
   CountRound();
 }
 
@@ -205,8 +205,6 @@ void Elections::On(const Message& message, const VoteRequest& request) {
   if (request.epoch < state_.epoch) return reply(PeerError::kFencedEpoch);
   if (request.epoch > state_.epoch) roles_.BecomeUnattached(request.epoch);
   if (!message.to.Matches(state_.config.self)) return reply(PeerError::kWrongVoter);  // F-N10
-  if (state_.lost_records.listens_to_askers())
-    state_.lost_records.Asked(message.from, request.log_end, state_.OtherVoters());
 
   // M-06: also a node that knows itself for an observer answers: the record that made it a voter may be on its way.
   // This node may be the only one that has the last committed record. Another one that has it, too, stands within a
@@ -229,7 +227,6 @@ void Elections::On(const Message& message, const VoteRequest& request) {
 
 void Elections::CastVote(const Message& message, const VoteRequest& request) {
   state_.voted_for = message.from;
-  state_.lost_records.VotedFor(request.log_end, state_.epoch);
   history_.VotedFor(message, request.log_end);
   state_.StoreElection();
   candidacy_.CancelLastResort();

@@ -110,13 +110,11 @@ void Following::On(const Message& message, const FetchResponse& response) {
       link_.HeardLeader(*role);
       state_.window.OnSessionResponse();
       state_.lost_records.HeardOfCommit(response.high_watermark);
-      joining_.NoteLeader(message.standing, response.high_watermark);
-      if (message.standing.has_value()) {
-        if (history_.Follow(*message.standing, /*is_served=*/bytes > 0)) snapshot_fetch_.ForgetDownload();
-        // The leader sends records only to a log that it has compared with its own.
-        if (bytes > 0 && state_.log.end().epoch == state_.epoch)
-          state_.log.LearnFingerprint(state_.epoch, message.standing->fingerprint);
-      }
+      joining_.NoteLeader(*message.standing, response.high_watermark);
+      if (history_.Follow(*message.standing, /*is_served=*/bytes > 0)) snapshot_fetch_.ForgetDownload();
+      // The leader sends records only to a log that it has compared with its own.
+      if (bytes > 0 && state_.log.end().epoch == state_.epoch)
+        state_.log.LearnFingerprint(state_.epoch, message.standing->fingerprint);
       if (response.high_watermark > Offset(0)) backlog_ = {response.high_watermark, response.snapshot.has_value()};
       return OnSessionPush(*role, response);
     case PeerError::kFencedReplica:

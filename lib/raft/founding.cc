@@ -68,15 +68,11 @@ void FoundingSurvey::PeerConnected(NodeId peer) {
   SendProbe(state_.outbox, FoundingQuestion{peer, question->second.request_id});
 }
 
-void FoundingSurvey::On(const Message& message, const ProbeResponse& response) {
+void FoundingSurvey::OnAnswer(const Message& message) {
   for (auto& [peer, question] : questions_) {
     if (question.request_id != message.request_id) continue;
     if (state_.config.links_are_monitored) state_.founders[message.from.id] = message.from.directory;
-    if (!message.standing.has_value()) {
-      question.answer = response.epoch == Epoch(0) ? Answer::kEmpty : Answer::kUnsure;
-    } else {
-      question.answer = Judge(peer, *message.standing);
-    }
+    question.answer = Judge(peer, *message.standing);
     return Step();
   }
 }
@@ -122,16 +118,13 @@ bool FoundingSurvey::Decide() {
   }
   size_t voters = 1;
   bool all_empty = true;
-  bool all_answered = true;
   for (const auto& [peer, question] : questions_) {
     if (question.answer > Answer::kEmpty) return false;
     all_empty = all_empty && question.answer == Answer::kEmpty;
-    all_answered = all_answered && question.answer != Answer::kNone;
     if (peer > kNoNode && question.answer != Answer::kNone) ++voters;
   }
   if (all_empty) return true;
-  if (state_.is_restoring()) return false;
-  if (!AwaitsOnlyVoters() && !all_answered) return false;
+  if (state_.is_restoring() || !AwaitsOnlyVoters()) return false;
   const size_t listed = state_.voters_in_force().size();
   if (voters < (state_.config.founding == Founding::kMajority ? MajorityOf(listed) : listed)) return false;
   absl::Duration wait = state_.timing.FoundingWait();

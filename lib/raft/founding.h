@@ -26,7 +26,7 @@ class FoundingSurvey {
   // changed.
   void Step();
   void PeerConnected(NodeId peer);
-  void On(const Message& message, const ProbeResponse& response);
+  void OnAnswer(const Message& message);
   // Whether the message would forbid a founding that waits only for the observers with data.
   bool Disregards(const Message& message) const;
   Instant deadline() const { return ask_at_; }
@@ -35,7 +35,6 @@ class FoundingSurvey {
  private:
   enum class Answer : uint8_t {
     kNone,
-    kUnsure,  // from an earlier release, which doesn't say what it has
     kEmpty,
     kHeardOfHistory,
     kOtherVoters,

@@ -28,16 +28,6 @@ bool AreInConflict(const Standing& a, const Standing& b) {
   return excludes(a, b) || excludes(b, a);
 }
 
-// Messages of earlier releases and requests for a repair have no standing, but can show a history too.
-bool ShowsHistory(const Message& message) {
-  if (KindOfProbe(message) == ProbeKind::kRepair) return !message.IsResponse();
-  const MessageBody& body = message.body;
-  if (const auto* vote = std::get_if<VoteRequest>(&body)) return vote->log_end.end > kFoundingEnd;
-  if (const auto* fetch = std::get_if<FetchRequest>(&body)) return fetch->fetch_offset > kFoundingEnd;
-  const auto* push = std::get_if<FetchResponse>(&body);
-  return push != nullptr && push->high_watermark > Offset(0);
-}
-
 Epoch EpochIn(const Message& message) {
   return std::visit([](const auto& body) { return body.epoch; }, message.body);
 }
@@ -62,7 +52,6 @@ std::string NameOfHistory(const HistoryId& id) {
 // ---- The stored standing ----
 
 void History::Start() {
-  if (!state_.config.keeps_history) return;
   StoredStanding next = state_.stored;
   const HistoryId logged = state_.log.voters().notes().history;
   if (state_.log_is_empty()) {
@@ -118,7 +107,7 @@ void History::HearOfHistory() {
 }
 
 bool History::Follow(const Standing& leader, bool is_served) {
-  if (!state_.config.keeps_history || state_.is_bound()) return false;
+  if (state_.is_bound()) return false;
   StoredStanding next = state_.stored;
   if (leader.bound) next.history = leader.history;
   // A replica that gets the founding batch before any data exists has lost nothing.
@@ -145,9 +134,7 @@ void History::Settle() {
   Store(next);
 }
 
-bool History::IsFounding() const {
-  return state_.config.keeps_history && !state_.is_bound() && !state_.log.has_data() && IsFounded(state_.history());
-}
+bool History::IsFounding() const { return !state_.is_bound() && !state_.log.has_data() && IsFounded(state_.history()); }
 
 // ---- Elections ----
 
@@ -197,7 +184,7 @@ void History::ClaimOneLife(const Standing& peer) {
 }
 
 void History::VotedFor(const Message& message, const LogPosition& candidate_end) {
-  if (!state_.stored.blank || candidate_end.end > Offset(0) || !message.standing.has_value()) return;
+  if (!state_.stored.blank || candidate_end.end > Offset(0)) return;
   state_.late_founding = {};
   state_.stored.founding = message.standing->founding;
 }
@@ -224,11 +211,6 @@ bool History::RefusesRestore(const Message& message) {
 }
 
 bool History::Screen(const Message& message) {
-  if (!message.standing.has_value()) {
-    if (state_.is_restoring()) return false;
-    if (state_.stored.blank && ShowsHistory(message)) HearOfHistory();
-    return true;
-  }
   const Standing& peer = *message.standing;
   const bool differs = peer.history != state_.history();
   if (differs && HasFutileFounding(message)) {
@@ -340,7 +322,7 @@ void History::Refuse(const Message& message) {
 }
 
 void History::CheckPeersNow() {
-  if (state_.config.keeps_history) check_at_ = state_.now;
+  check_at_ = state_.now;
   peers_changed_ = true;
 }
 

@@ -6,8 +6,6 @@
 // also across restarts, until it has caught up with a leader. It *binds* itself to its leader's history once that
 // history's id is committed. From then on it refuses the members of any other history, keeps its files, and reports the
 // conflict.
-//
-// Without CoreConfig::keeps_history, only the weaker rule of lost_records.h applies.
 #ifndef QUORATE_RAFT_HISTORY_H_
 #define QUORATE_RAFT_HISTORY_H_
 
@@ -31,6 +29,7 @@ class History {
   void Start();
   // Learns from the sender's standing. Returns false if no other part of the protocol may see the message.
   bool Screen(const Message& message);
+  void HearOfHistory();  // a blank replica then never founds a quorum
 
   // The caller of Campaigns and VotedFor stores the standing together with the vote.
   void Campaigns();
@@ -68,7 +67,6 @@ class History {
 
   void Store(const StoredStanding& next);
   bool RefusesRestore(const Message& message);
-  void HearOfHistory();
   void WitnessFounding(const Message& message);
   void ClaimOneLife(const Standing& peer);
   void NoteDisk(const Message& message);

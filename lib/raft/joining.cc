@@ -29,8 +29,7 @@ bool Joining::MayClaim(const Voter& listed) const {
   const bool has_heard = heard_.epoch == state_.epoch;
   if (inherits_seat_ || (has_heard && heard_.list == LeadersList::kSame)) return true;
   // A host's groups move, so their lists mean nothing after the founding.
-  const bool needs_listing =
-      state_.config.keeps_history && !state_.config.links_are_monitored && !state_.config.auto_join;
+  const bool needs_listing = !state_.config.links_are_monitored && !state_.config.auto_join;
   if (needs_listing && (!has_heard || heard_.list == LeadersList::kOther)) return false;
   // Without a list to go by, it is enough that an earlier disk of this node has voted.
   const VoterSet& voters = state_.voters_in_force();
@@ -71,11 +70,10 @@ std::optional<VoterChange> Joining::WishedChange() const {
   return wish;
 }
 
-void Joining::NoteLeader(const std::optional<Standing>& standing, Offset high_watermark) {
+void Joining::NoteLeader(const Standing& standing, Offset high_watermark) {
   if (heard_.epoch != state_.epoch) {
     heard_ = {.epoch = state_.epoch};
-    if (standing.has_value())
-      heard_.list = standing->initial_voters == state_.initial_voters_digest ? LeadersList::kSame : LeadersList::kOther;
+    heard_.list = standing.initial_voters == state_.initial_voters_digest ? LeadersList::kSame : LeadersList::kOther;
     state_.peers.Recheck();
   }
   if (heard_.committed <= Offset(0)) heard_.committed = high_watermark;

@@ -45,7 +45,7 @@ class Joining {
   void On(const Message& message, const VoterChangeResponse& response);
   const Wish& wish() const { return wish_; }
   // Call it with each fetch response of the leader.
-  void NoteLeader(const std::optional<Standing>& standing, Offset high_watermark);
+  void NoteLeader(const Standing& standing, Offset high_watermark);
   void NoteOwnElection() { committed_at_start_ = Offset(0); }  // a leader has missed nothing
   // M-113: SetVoters has chosen the members, and this node is none of them.
   bool IsClosedTo(NodeId node) const;

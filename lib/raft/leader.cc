@@ -59,10 +59,8 @@ void Leading::AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& gr
   // M-15: a record of our own epoch, so that the high watermark has something to move to.
   LeaderChange change{.leader = state_.config.self.id, .voters = {}, .granting_voters = granting};
   for (const Voter& voter : state_.voters_in_force().voters()) change.voters.push_back(voter.key);
-  if (state_.config.keeps_history) {
-    if (granting.size() == limits::kVotersMax) change.granting_voters.pop_back();
-    change.granting_voters.push_back(ProcessNote(state_.config.incarnation));
-  }
+  if (granting.size() == limits::kVotersMax) change.granting_voters.pop_back();
+  change.granting_voters.push_back(ProcessNote(state_.config.incarnation));
   std::vector<std::string> records = {EncodeControlRecord(change)};
   if (!state_.log.has_voters_record()) {
     // The first leader writes the configured voters down; from here on the log says who votes (KIP-853).
@@ -147,7 +145,7 @@ void Leading::On(const Message& message, const FetchRequest& request) {
     return refuse(PeerError::kWrongVoter);
   }
   if (replica->Refuses(message.from_incarnation)) return refuse(PeerError::kFencedReplica);
-  if (message.standing.has_value() && !Readmit(state_, *role, message, request, *replica)) {
+  if (!Readmit(state_, *role, message, request, *replica)) {
     return AskForProof(*role, message, request, *replica);
   }
 
@@ -238,7 +236,7 @@ std::optional<FetchResponse> Leading::CheckPosition(const Message& message, cons
   FetchResponse response = FetchAnswer(PeerError::kNone, request.session);
   response.base_offset = request.fetch_offset;
   response.high_watermark = state_.high_watermark;
-  const uint32_t theirs = message.standing.has_value() ? message.standing->fingerprint : 0;
+  const uint32_t theirs = message.standing->fingerprint;
   if (const uint32_t own = state_.log.fingerprint(request.last_fetched_epoch);
       own != 0 && theirs != 0 && own != theirs) {
     // M-47: that epoch was led twice, so the logs part where it begins, or earlier.

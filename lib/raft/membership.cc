@@ -171,7 +171,7 @@ void Membership::StepVoterChange(Leader& role) {
 // Notes the agreed host version and level, and gives an id to a history that an earlier release has founded.
 void Membership::UpdateNotes(Leader& role) {
   const VoterSet& voters = state_.voters_in_force();
-  const bool lacks_id = state_.config.keeps_history && voters.notes().history.is_zero();
+  const bool lacks_id = voters.notes().history.is_zero();
   const int32_t host_version = role.host_version.value_or(voters.notes().host_version);
   const bool closes = role.closes_membership && !voters.notes().is_closed;
   const bool ends_restore = voters.notes().awaits_majority && state_.HasListedMajority();  // M-94
@@ -288,9 +288,9 @@ void Membership::AppendVoters(Leader& role) {
   const bool awaits_notes = committed != nullptr && *committed == state_.voters_in_force().voters();
   role.change->is_held = role.holds_control_records || awaits_notes;
   // M-48: half of an even number of voters commit with a newcomer, so most of them must first know that one may come.
-  if (QuorumNotes notes = state_.voters_in_force().notes();
-      !role.change->is_held && !notes.may_grow && role.change->change.kind == VoterChange::Kind::kAdd &&
-      state_.voters_in_force().size() % 2 == 0 && state_.config.keeps_history) {
+  if (QuorumNotes notes = state_.voters_in_force().notes(); !role.change->is_held && !notes.may_grow &&
+                                                            role.change->change.kind == VoterChange::Kind::kAdd &&
+                                                            state_.voters_in_force().size() % 2 == 0) {
     notes.may_grow = role.change->is_held = true;
     AppendNotes(role, notes);
   }
@@ -303,8 +303,7 @@ void Membership::AppendVoters(Leader& role) {
   if (state_.config.links_are_monitored) recorded.automatic = false;
   VoterSet next = Changed(state_.voters_in_force(), recorded);
   // M-48: until this is committed, a majority of the former voters may go on, and it may be just half of the next ones.
-  if (const size_t former = state_.voters_in_force().size();
-      former > 1 && former % 2 == 1 && next.size() != former && state_.config.keeps_history) {
+  if (const size_t former = state_.voters_in_force().size(); former > 1 && former % 2 == 1 && next.size() != former) {
     QuorumNotes notes = next.notes();
     notes.may_grow = true;
     next = VoterSet(next.voters(), next.removed(), notes);

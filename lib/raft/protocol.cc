@@ -41,7 +41,7 @@ void Protocol::Deliver(const Message& message) {
                         [&](const VoterChangeRequest& body) { membership.On(message, body); },
                         [&](const ProbeRequest&) { membership.AnswerProbe(message); },
                         [&](const ProbeResponse& body) {
-                          founding.On(message, body);
+                          founding.OnAnswer(message);
                           membership.On(message, body);
                         }},
              message.body);

@@ -25,7 +25,7 @@
 
 namespace quorate::raft {
 
-// Returns false while the sender of `request` must wait, and then holds the request. `message` has a standing.
+// Returns false while the sender of `request` must wait, and then holds the request.
 bool Readmit(const CoreState& state, Leader& role, const Message& message, const FetchRequest& request,
              Progress& replica);
 

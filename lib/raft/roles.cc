@@ -100,7 +100,6 @@ void Roles::BecomeCandidate() {
   LeaveRole();
   protocol_.history.Campaigns();
   EnterEpoch(protocol_.history.DrawNextEpoch(), state_.config.self, LeaderInfo());
-  state_.lost_records.VotedFor(state_.log.end(), state_.epoch);
   Candidate& role = state_.role.emplace<Candidate>(Candidate{.round = protocol_.elections.NewRound(),
                                                              .election_deadline = state_.now + state_.timing.Election(),
                                                              .own_vote_store = state_.effects.store->sequence});

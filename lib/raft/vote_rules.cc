@@ -52,14 +52,11 @@ bool GrantsVote(const CoreState& state, const Message& message, const VoteReques
   // the candidate also has what this log has lost to damage. A pre-vote only tells what this replica still has.
   if (!request.pre_vote && state.lost_records.MayHaveForgotten(state.log.end(), request.log_end)) return false;
 
-  const bool has_standing = state.config.keeps_history && message.standing.has_value();
   // M-42: an empty candidate founds a quorum, and the vote makes this replica a founder. Only the announcement shows
   // that the request isn't a late one, from a founding in which a lost disk of this replica took part.
   if (state.stored.blank && request.log_end.end == Offset(0)) {
-    return state.may_found && (request.pre_vote || !has_standing || message.standing->founding == announced);
+    return state.may_found && (request.pre_vote || message.standing->founding == announced);
   }
-  // a candidate without a standing would count a blank voter's grant in full.
-  if (!has_standing) return !state.lost_records.IsBlankBefore(request.log_end);
   // M-45: a bound replica votes only within its history.
   return !state.is_bound() || message.standing->history == state.history();
 }
@@ -90,11 +87,8 @@ RoundResult CountGrants(const CoreState& state, const VoteTally& tally) {
 
   // M-43: a majority grants, without the blank voters. Or all grant, and the blank ones are no majority. Each committed
   // record is then on an intact voter, and this log is no worse than that voter's.
-  // M-42: without a standing there is no survey. Only the grants to an empty candidate show that all voters are empty.
-  const bool needs_all =
-      !state.config.keeps_history && state.log_is_empty() && state.config.founding != Founding::kMajority;
   const bool is_elected =
-      (intact >= majority && !needs_all) || (all_grant && forgetful < BlankVotersThatBlock(state.voters_in_force()));
+      intact >= majority || (all_grant && forgetful < BlankVotersThatBlock(state.voters_in_force()));
   // a replica whose log has lost its end needs every voter to show that it hasn't had those records.
   // What is left of its log may name it as the sole voter, and then nobody has shown anything.
   const bool all_deny = all_grant && forgetful == 0 && !state.voters_in_force().IsSoleVoter(state.config.self);

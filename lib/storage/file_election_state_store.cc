@@ -3,6 +3,7 @@
 #include <mutex>
 
 #include "absl/strings/str_cat.h"
+#include "base/election_state.h"
 #include "base/little_endian.h"
 #include "base/simulation.h"
 #include "quorate/status.h"
@@ -14,62 +15,26 @@ namespace quorate::storage {
 // The standing lies in the slot's annex, so that it shares the vote's sync and an earlier release still opens the file.
 std::string EncodeStanding(const StoredStanding& standing) {
   std::string out;
-  for (const HistoryId& id : {standing.history, standing.founding}) {
-    AppendLittleEndian(id.value().high(), &out);
-    AppendLittleEndian(id.value().low(), &out);
-  }
-  for (const bool flag : {standing.blank, standing.heard_of_history, standing.superseded}) {
-    AppendLittleEndian(static_cast<uint8_t>(flag), &out);
-  }
-  AppendLittleEndian(standing.committed.epoch.value(), &out);
-  AppendLittleEndian(standing.committed.end.value(), &out);
-  AppendLittleEndian(standing.committed_fingerprint, &out);
-  AppendLittleEndian(static_cast<uint8_t>(standing.contradicted), &out);
-  AppendLittleEndian(standing.start_epoch.value(), &out);
-  AppendLittleEndian(standing.start_fingerprint, &out);
+  AppendStoredStanding(standing, &out);
   return out;
 }
 
 StoredStanding ParseStanding(absl::string_view annex) {
   ByteReader reader(annex);
-  StoredStanding standing;
-  for (HistoryId* id : {&standing.history, &standing.founding}) {
-    const auto high = reader.Take<uint64_t>();
-    *id = HistoryId(Uuid(high, reader.Take<uint64_t>()));
-  }
-  for (bool* flag : {&standing.blank, &standing.heard_of_history, &standing.superseded}) {
-    *flag = reader.Take<uint8_t>() != 0;
-  }
-  standing.committed.epoch = Epoch(reader.Take<int32_t>());
-  standing.committed.end = Offset(reader.Take<int64_t>());
-  standing.committed_fingerprint = reader.Take<uint32_t>();
-  standing.contradicted = reader.Take<uint8_t>() != 0;
-  standing.start_epoch = Epoch(reader.Take<int32_t>());
-  standing.start_fingerprint = reader.Take<uint32_t>();
-  return standing;
+  return TakeStoredStanding(&reader);
 }
 
 std::string EncodeElectionState(const std::optional<ElectionState>& state) {
-  const ElectionState value = state.value_or(ElectionState());
   std::string out;
   AppendLittleEndian(static_cast<uint8_t>(state.has_value()), &out);
-  AppendLittleEndian(value.epoch.value(), &out);
-  AppendLittleEndian(value.voted_for.id.value(), &out);
-  AppendLittleEndian(value.voted_for.directory.value().high(), &out);
-  AppendLittleEndian(value.voted_for.directory.value().low(), &out);
-  AppendLittleEndian(value.leader.value(), &out);
+  AppendEpochAndVote(state.value_or(ElectionState()), &out);
   return out;
 }
 
 absl::StatusOr<std::optional<ElectionState>> ParseElectionState(absl::string_view value, absl::string_view path) {
   ByteReader reader(value);
   const auto present = reader.Take<uint8_t>();
-  ElectionState state;
-  state.epoch = Epoch(reader.Take<int32_t>());
-  state.voted_for.id = NodeId(reader.Take<int32_t>());
-  const auto high = reader.Take<uint64_t>();
-  state.voted_for.directory = DirectoryId(Uuid(high, reader.Take<uint64_t>()));
-  state.leader = NodeId(reader.Take<int32_t>());
+  const ElectionState state = TakeEpochAndVote(&reader);
   if (!reader.AtEnd() || present > 1 || state.epoch.value() < 0 || state.voted_for.id < kNoNode ||
       state.leader < kNoNode) {
     return CorruptionError(path, absl::StrCat("its values make no sense: epoch ", state.epoch.value(), ", vote for ",
@@ -100,7 +65,7 @@ FileElectionStateStore::~FileElectionStateStore() {
   }
   executor_.reset();
   // A replica's last store says how far its log is committed, and its shutdown doesn't wait for that one.
-  if (!queue_.empty()) Write(queue_.back().state);
+  if (!queue_.empty()) Write(queue_.back().bytes);
   // A callback may make further calls: they complete here as well, after it.
   while (true) {
     {
@@ -117,7 +82,7 @@ FileElectionStateStore::~FileElectionStateStore() {
   Mirror();
 }
 
-absl::StatusOr<std::optional<ElectionState>> FileElectionStateStore::Load() {
+absl::StatusOr<std::optional<std::string>> FileElectionStateStore::Load() {
   absl::StatusOr<SlotFile> file = SlotFile::Open(files_, path_, kElectionStateMagic, directory_);
   dead_ = file.status();
   if (!file.ok()) {
@@ -141,14 +106,15 @@ absl::StatusOr<std::optional<ElectionState>> FileElectionStateStore::Load() {
     dead_ = CheckKindOfLog(files_, directory, !hold_->has_file_log(), state->value_or(ElectionState()).standing);
     if (!dead_.ok()) return dead_;
   }
-  if (state.ok()) file_.emplace(*std::move(file));
-  return state;
+  if (!state.ok()) return state.status();
+  file_.emplace(*std::move(file));
+  return state->has_value() ? std::make_optional(ElectionStateToBytes(**state)) : std::nullopt;
 }
 
-void FileElectionStateStore::Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) {
+void FileElectionStateStore::Store(const std::string& bytes, absl::AnyInvocable<void(absl::Status) &&> done) {
   {
     std::lock_guard<std::mutex> lock(mutex_);
-    queue_.push_back(Call{state, std::move(done)});
+    queue_.push_back(Call{bytes, std::move(done)});
     if (scheduled_ || stopping_) return;  // the destructor works the rest off itself
     scheduled_ = true;
   }
@@ -161,7 +127,7 @@ void FileElectionStateStore::Drain() {
     calls_.swap(queue_);
   }
   if (mirror_timer_ != Executor::kNoTimer) runner_->Cancel(mirror_timer_);
-  Write(calls_.back().state);
+  Write(calls_.back().bytes);
   for (Call& call : calls_) std::move(call.done)(dead_);
   calls_.clear();
   mirror_timer_ = runner_->PostAt(clock_->Now() + kMirrorDelay, [this] { Mirror(); });
@@ -173,8 +139,10 @@ void FileElectionStateStore::Drain() {
   runner_->Post([this] { Drain(); });
 }
 
-void FileElectionStateStore::Write(const ElectionState& state) {
-  if (dead_.ok()) Die(file_->Write(EncodeElectionState(state), EncodeStanding(state.standing)));
+void FileElectionStateStore::Write(const std::string& bytes) {
+  if (!dead_.ok()) return;
+  const absl::StatusOr<ElectionState> state = ElectionStateFromBytes(bytes);
+  Die(state.ok() ? file_->Write(EncodeElectionState(*state), EncodeStanding(state->standing)) : state.status());
 }
 
 void FileElectionStateStore::Mirror() {

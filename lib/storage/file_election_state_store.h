@@ -45,17 +45,16 @@ class FileElectionStateStore final : public ElectionStateStore {
   FileElectionStateStore& operator=(const FileElectionStateStore&) = delete;
 
   [[nodiscard]] std::optional<StoreOwner> owner() const override { return hold_->owner(); }
-  [[nodiscard]] bool keeps_standing() const override { return true; }
-  absl::StatusOr<std::optional<ElectionState>> Load() override;
-  void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override;
+  absl::StatusOr<std::optional<std::string>> Load() override;
+  void Store(const std::string& bytes, absl::AnyInvocable<void(absl::Status) &&> done) override;
 
  private:
   struct Call {
-    ElectionState state;
+    std::string bytes;
     absl::AnyInvocable<void(absl::Status) &&> done;
   };
   void Drain();
-  void Write(const ElectionState& state);
+  void Write(const std::string& bytes);
   void Mirror();
   void Die(const absl::Status& status);
 

@@ -249,17 +249,16 @@ class MemoryElectionStateStore final : public ElectionStateStore {
  public:
   explicit MemoryElectionStateStore(Executor* executor) : callbacks_(executor) {}
 
-  [[nodiscard]] bool keeps_standing() const override { return true; }
-  absl::StatusOr<std::optional<ElectionState>> Load() override { return state_; }
+  absl::StatusOr<std::optional<std::string>> Load() override { return bytes_; }
 
-  void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
-    state_ = state;
+  void Store(const std::string& bytes, absl::AnyInvocable<void(absl::Status) &&> done) override {
+    bytes_ = bytes;
     callbacks_.Post(
         [done = std::move(done)](bool closing) mutable { std::move(done)(closing ? Closing() : absl::OkStatus()); });
   }
 
  private:
-  std::optional<ElectionState> state_;
+  std::optional<std::string> bytes_;
   OrderedCallbacks callbacks_;  // last: its callbacks may still call us
 };
 

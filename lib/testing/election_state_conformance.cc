@@ -4,6 +4,7 @@
 #include <mutex>
 #include <optional>
 
+#include "base/election_state.h"
 #include "quorate/status.h"
 #include "quorate/testing/storage_conformance.h"
 #include "testing/conformance_support.h"
@@ -19,19 +20,25 @@ ElectionState MakeState(int i) {
   state.epoch = Epoch(i);
   state.voted_for = i % 3 == 0 ? ReplicaKey{} : ReplicaKey{NodeId(i), i % 3 == 1 ? kSomeDirectory : DirectoryId()};
   state.leader = i % 2 == 0 ? kNoNode : NodeId(i);
+  state.standing = {HistoryId(Uuid(1, 100 + i)), HistoryId(Uuid(2, 200 + i)), (i & 1) != 0, (i & 2) != 0, (i & 4) != 0};
+  state.standing.committed = {Epoch(i), Offset(INT64_MAX - static_cast<int64_t>(i))};
+  state.standing.committed_fingerprint = ~static_cast<uint32_t>(i);
+  state.standing.contradicted = i % 3 == 0;
+  state.standing.start_epoch = Epoch(INT32_MAX - i);
+  state.standing.start_fingerprint = ~static_cast<uint32_t>(i) << 8;
   return state;
 }
 
 absl::Status Store(ElectionStateFixture& fixture, ElectionStateStore& store, const ElectionState& state) {
   Waiter<absl::Status> waiter;
-  store.Store(state, waiter.Done());
+  StoreElectionState(store, state, waiter.Done());
   fixture.RunUntil([&] { return waiter.done(); });
   return waiter.result();
 }
 
 absl::Status StartsEmpty(ElectionStateFixture& fixture) {
   std::unique_ptr<ElectionStateStore> store = fixture.Make();
-  absl::StatusOr<std::optional<ElectionState>> state = store->Load();
+  absl::StatusOr<std::optional<ElectionState>> state = LoadElectionState(*store);
   QUORATE_EXPECT_OK(state.status());
   QUORATE_EXPECT(!state->has_value(), "nobody has voted yet");
   return absl::OkStatus();
@@ -41,21 +48,12 @@ absl::Status KeepsTheLatest(ElectionStateFixture& fixture) {
   std::unique_ptr<ElectionStateStore> store = fixture.Make();
   QUORATE_EXPECT_OK(store->Load().status());
   for (int i = 0; i < 12; ++i) {
-    ElectionState stored = MakeState(i);
-    if (store->keeps_standing()) {
-      stored.standing = {HistoryId(Uuid(1, 100 + i)), HistoryId(Uuid(2, 200 + i)), (i & 1) != 0, (i & 2) != 0,
-                         (i & 4) != 0};
-      stored.standing.committed = {Epoch(static_cast<int32_t>(i)), Offset(INT64_MAX - static_cast<int64_t>(i))};
-      stored.standing.committed_fingerprint = ~static_cast<uint32_t>(i);
-      stored.standing.contradicted = i % 3 == 0;
-      stored.standing.start_epoch = Epoch(INT32_MAX - static_cast<int32_t>(i));
-      stored.standing.start_fingerprint = ~static_cast<uint32_t>(i) << 8;
-    }
+    const ElectionState stored = MakeState(i);
     QUORATE_EXPECT_OK(Store(fixture, *store, stored));
     if (!fixture.survives_restart()) continue;
     store.reset();
     store = fixture.Make();
-    absl::StatusOr<std::optional<ElectionState>> state = store->Load();
+    absl::StatusOr<std::optional<ElectionState>> state = LoadElectionState(*store);
     QUORATE_EXPECT_OK(state.status());
     QUORATE_EXPECT(state->has_value() && **state == stored, "state ", i);
   }
@@ -72,7 +70,7 @@ absl::Status StoresInOrder(ElectionStateFixture& fixture) {
   {
     std::lock_guard<std::recursive_mutex> lock(callers);
     for (int i = 0; i < kCalls; ++i) {
-      store->Store(MakeState(i), [&, i](const absl::Status& status) {
+      StoreElectionState(*store, MakeState(i), [&, i](const absl::Status& status) {
         std::lock_guard<std::recursive_mutex> inner(callers);  // holds back all but a callback inside the call
         order.push_back(i);
         if (!status.ok()) problem = status.ToString();
@@ -99,7 +97,7 @@ absl::Status ElectionDestruction(ElectionStateFixture& fixture) {
   std::string problem;
   constexpr int kCalls = 10;
   for (int i = 0; i < kCalls; ++i) {
-    store->Store(MakeState(i), [&, i](const absl::Status& status) {
+    StoreElectionState(*store, MakeState(i), [&, i](const absl::Status& status) {
       std::lock_guard<std::mutex> lock(mutex);
       ++completed;
       if (status.ok()) acknowledged = i;
@@ -114,7 +112,7 @@ absl::Status ElectionDestruction(ElectionStateFixture& fixture) {
   }
   if (!fixture.survives_restart()) return absl::OkStatus();
   store = fixture.Make();
-  absl::StatusOr<std::optional<ElectionState>> state = store->Load();
+  absl::StatusOr<std::optional<ElectionState>> state = LoadElectionState(*store);
   QUORATE_EXPECT_OK(state.status());
   const int found = state->has_value() ? (*state)->epoch.value() : -1;
   QUORATE_EXPECT(found >= acknowledged, "epoch ", found, " after ", acknowledged, " was acknowledged");
@@ -125,26 +123,20 @@ absl::Status ElectionDestruction(ElectionStateFixture& fixture) {
 absl::Status KeepsEachChange(ElectionStateFixture& fixture) {
   if (!fixture.survives_restart()) return absl::OkStatus();
   std::unique_ptr<ElectionStateStore> store = fixture.Make();
-  const bool keeps_standing = store->keeps_standing();
   QUORATE_EXPECT_OK(store->Load().status());
-  QUORATE_EXPECT(store->keeps_standing() == keeps_standing, "keeps_standing changed with Load");
   const ReplicaKey voter{NodeId(0), DirectoryId(Uuid(UINT64_MAX, UINT64_MAX - 1))};
   std::vector<ElectionState> states = {{Epoch(7)}, {Epoch(7), voter}, {Epoch(7), voter, NodeId(0)}};
-  if (keeps_standing) {
-    states.push_back({Epoch(7), voter, NodeId(0), {.founding = HistoryId(Uuid(UINT64_MAX, 1)), .blank = true}});
-    states.push_back({Epoch(7), voter, NodeId(0), {.history = HistoryId(Uuid(UINT64_MAX, 1))}});
-  }
+  states.push_back({Epoch(7), voter, NodeId(0), {.founding = HistoryId(Uuid(UINT64_MAX, 1)), .blank = true}});
+  states.push_back({Epoch(7), voter, NodeId(0), {.history = HistoryId(Uuid(UINT64_MAX, 1))}});
   states.push_back({Epoch(INT32_MAX), {NodeId(INT32_MAX)}, kNoNode, states.back().standing});
   for (size_t i = 0; i < states.size(); ++i) {
     QUORATE_EXPECT_OK(Store(fixture, *store, states[i]));
     store.reset();
     store = fixture.Make();
-    absl::StatusOr<std::optional<ElectionState>> state = store->Load();
+    absl::StatusOr<std::optional<ElectionState>> state = LoadElectionState(*store);
     QUORATE_EXPECT_OK(state.status());
     QUORATE_EXPECT(*state == states[i], "change ", i, " was lost");
   }
-  if (!keeps_standing)
-    return MissingFeature("keeps_standing", "a node can't tell a lost disk or another history from its own quorum");
   return absl::OkStatus();
 }
 
@@ -153,10 +145,10 @@ absl::Status KeepsTheLastOfMany(ElectionStateFixture& fixture) {
   if (!fixture.survives_restart()) return absl::OkStatus();
   std::unique_ptr<ElectionStateStore> store = fixture.Make();
   QUORATE_EXPECT_OK(store->Load().status());
-  for (int i = 0; i < 10; ++i) store->Store(MakeState(i), [](const absl::Status&) {});
+  for (int i = 0; i < 10; ++i) StoreElectionState(*store, MakeState(i), [](const absl::Status&) {});
   QUORATE_EXPECT_OK(Store(fixture, *store, MakeState(10)));
   store.reset();
-  absl::StatusOr<std::optional<ElectionState>> state = fixture.Make()->Load();
+  absl::StatusOr<std::optional<ElectionState>> state = LoadElectionState(*fixture.Make());
   QUORATE_EXPECT_OK(state.status());
   QUORATE_EXPECT(*state == MakeState(10), "an earlier call overwrote the last");
   return absl::OkStatus();
@@ -166,7 +158,7 @@ absl::Status ElectionCallbacksMayCall(ElectionStateFixture& fixture) {
   std::unique_ptr<ElectionStateStore> store = fixture.Make();
   QUORATE_EXPECT_OK(store->Load().status());
   return CheckCallbacksMayCall(fixture, std::move(store), [epoch = 0](ElectionStateStore& to, auto done) mutable {
-    to.Store(MakeState(++epoch), std::move(done));
+    StoreElectionState(to, MakeState(++epoch), std::move(done));
   });
 }
 

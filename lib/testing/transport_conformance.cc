@@ -39,9 +39,6 @@ class Recorder final : public PeerHandler {
   absl::Status verdict;
   std::function<void(const Message&)> on_message;
 
-  absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override {
-    return OnIntroduction({peer, {}, quorate_version});
-  }
   absl::Status OnIntroduction(const PeerIntroduction& who) override {
     const std::lock_guard<std::mutex> lock(mutex_);
     introductions_[who.peer.id] = who;
@@ -66,23 +63,16 @@ class Recorder final : public PeerHandler {
     ++connects_[peer];
   }
 
-  // Clears `has_versions` if the introduction left a version out.
-  absl::Status CheckIntroduced(const TransportIdentity& peer, bool* has_versions) const {
+  absl::Status CheckIntroduced(const TransportIdentity& peer) const {
     const std::lock_guard<std::mutex> lock(mutex_);
-    QUORATE_EXPECT(introductions_.contains(peer.self.id), "OnIntroduction wasn't called, so no session can be opened");
+    QUORATE_EXPECT(introductions_.contains(peer.self.id), "OnIntroduction wasn't called");
     QUORATE_EXPECT(!too_early_, "a message or OnPeerConnected came before the introduction");
     const PeerIntroduction& who = introductions_.at(peer.self.id);
     QUORATE_EXPECT(who.peer == peer.self, "the introduction names ", who.peer.ToString());
-    QUORATE_EXPECT(who.quorate_version == 0 || who.quorate_version == peer.quorate_version, "it is ",
-                   who.quorate_version);
-    QUORATE_EXPECT(who.host_version == 0 || who.host_version == peer.host_version, "it is ", who.host_version);
+    QUORATE_EXPECT(who.quorate_version == peer.quorate_version, "it is ", who.quorate_version);
+    QUORATE_EXPECT(who.host_version == peer.host_version, "it is ", who.host_version);
     QUORATE_EXPECT(who.incarnation.is_zero() || who.incarnation == peer.incarnation, "it is of another life");
-    *has_versions &= who.quorate_version == peer.quorate_version && who.host_version == peer.host_version;
     return absl::OkStatus();
-  }
-  [[nodiscard]] bool got_introduction() const {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    return !introductions_.empty();
   }
   [[nodiscard]] size_t count() const {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -159,9 +149,6 @@ absl::Status Connect(TransportHarness* harness, Node* a, Node* b) {
 absl::Status RepairsArrive(TransportHarness* harness) {
   Node a(harness, Identity(1)), b(harness, Identity(2));
   if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
-  if (!a.transport().carries_repairs()) {
-    return MissingFeature("carries_repairs", "a damaged member gets no copy from its peers");
-  }
   const auto arrives = [harness](Node& from, Node& to, Message message, MessageBody body) {
     message.body = std::move(body);
     from.transport().Send(message);
@@ -267,9 +254,6 @@ absl::Status AnotherNodeAtTheAddressIsRefused(TransportHarness* harness) {
 absl::Status StandingArrives(TransportHarness* harness) {
   Node a(harness, Identity(1)), b(harness, Identity(2));
   if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
-  if (!a.transport().carries_standing()) {
-    return MissingFeature("carries_standing", "a node can't tell a lost disk or another history from its own quorum");
-  }
   std::vector<std::optional<Standing>> standings = {std::nullopt, Standing()};
   for (uint32_t i = 0; i < 4; ++i) {
     standings.push_back(
@@ -432,7 +416,7 @@ absl::Status UnknownAddresseesAreDropped(TransportHarness* harness) {
 }
 
 absl::Status MisuseIsSurvived(TransportHarness* harness) {
-  Node a(harness, Identity(1));
+  Node a(harness, Identity(1)), never_started(harness, Identity(3));
   a.transport().Send(MakeRequest(a.self, {NodeId(2), {}}, 1));  // before Start
   a.transport().ForgetPeer(NodeId(4));
   if (absl::Status s = a.Start(); !s.ok()) return s;
@@ -481,10 +465,6 @@ absl::Status PeersAreIntroduced(TransportHarness* harness) {
   if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
   a.transport().Send(MakeRequest(a.self, b.self.self, 1));
   QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(1); }), "the request didn't arrive");
-  if (!a.recorder.got_introduction() && !b.recorder.got_introduction()) {
-    return MissingFeature("OnIntroduction", "no client session can be opened");
-  }
-  bool has_versions = true;
   int life = 1;
   for (Node* upgraded : {&b, &a}) {
     upgraded->host->TakeDown();
@@ -496,12 +476,11 @@ absl::Status PeersAreIntroduced(TransportHarness* harness) {
     QUORATE_EXPECT_OK(upgraded->Start());
     a.Knows(b);
     QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.connects(2) == life; }), "not connected again");
-    QUORATE_EXPECT_OK(a.recorder.CheckIntroduced(b.self, &has_versions));
+    QUORATE_EXPECT_OK(a.recorder.CheckIntroduced(b.self));
     a.transport().Send(MakeRequest(a.self, b.self.self, life));
     QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(life); }), "the request didn't arrive");
-    QUORATE_EXPECT_OK(b.recorder.CheckIntroduced(a.self, &has_versions));
+    QUORATE_EXPECT_OK(b.recorder.CheckIntroduced(a.self));
   }
-  if (!has_versions) return MissingFeature("both versions in OnIntroduction", "a peer's missing version counts as 0");
   return absl::OkStatus();
 }
 
@@ -517,9 +496,6 @@ absl::Status RefusedPeerStaysOut(TransportHarness* harness) {
       a.transport().Send(MakeRequest(a.self, b.self.self, 1));
       return a.recorder.disconnects(2) > 0 || b.recorder.count() > 0;
     });
-    if (!a.recorder.got_introduction() && !b.recorder.got_introduction()) {
-      return MissingFeature("OnIntroduction", "a node can't keep out a release that is too old");
-    }
     QUORATE_EXPECT(b.recorder.count() == 0, "a message passed although OnIntroduction had returned an error");
     QUORATE_EXPECT(a.recorder.disconnects(2) > 0, "the refusal wasn't reported");
   }
@@ -558,10 +534,8 @@ absl::Status BusyArrives(TransportHarness* harness) {
   fetch.busy = true;
   a.transport().Send(request);
   QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(1); }), "the request didn't arrive");
-  if (SameMessage(request, b.recorder.messages()[0])) return absl::OkStatus();
-  fetch.busy = false;
   QUORATE_EXPECT(SameMessage(request, b.recorder.messages()[0]), "the request changed");
-  return MissingFeature("FetchRequest::busy", "a leader may hand over to a member whose state machine is far behind");
+  return absl::OkStatus();
 }
 
 // A node knows one address as a bootstrap server and as a voter, and forgets and sets peers after a repair.
@@ -607,15 +581,6 @@ absl::Status HandlerMayCall(TransportHarness* harness) {
   return absl::OkStatus();
 }
 
-// A node asks for the promises before it starts the transport, and stops one that it never started.
-absl::Status PromisesStay(TransportHarness* harness) {
-  Node a(harness, Identity(1)), never_started(harness, Identity(2));
-  const std::pair before(a.transport().carries_standing(), a.transport().carries_repairs());
-  QUORATE_EXPECT_OK(a.Start());
-  QUORATE_EXPECT(before == std::pair(a.transport().carries_standing(), a.transport().carries_repairs()), "");
-  return absl::OkStatus();
-}
-
 }  // namespace
 
 std::vector<TransportCheck> TransportConformanceChecks() { return TransportConformanceChecks({}); }
@@ -624,11 +589,11 @@ std::vector<TransportCheck> TransportConformanceChecks(const ConformanceOptions&
   std::vector<TransportCheck> checks = {
       {"every message arrives unchanged", EveryMessageArrivesUnchanged},
       {"many messages arrive", ManyMessagesArrive},
-      {"the fields of a repair arrive unchanged, if the transport promises it", RepairsArrive},
+      {"the fields of a repair arrive unchanged", RepairsArrive},
       {"big messages arrive", BigMessagesArrive},
       {"F-N09: another cluster is refused", AnotherClusterIsRefused},
       {"F-N10: another node at the address is refused", AnotherNodeAtTheAddressIsRefused},
-      {"a standing arrives unchanged, if the transport promises it", StandingArrives},
+      {"a standing arrives unchanged", StandingArrives},
       {"F-N10: another directory is refused", AnotherDirectoryIsRefused},
       {"F-N11: our own address is refused", OwnAddressIsRefused},
       {"a bootstrap server is reached", BootstrapServerIsReached},
@@ -644,7 +609,6 @@ std::vector<TransportCheck> TransportConformanceChecks(const ConformanceOptions&
       {"a follower's word that it is busy arrives", BusyArrives},
       {"connections between the same nodes are independent", ConnectionsAreIndependent},
       {"the handler may call the transport", HandlerMayCall},
-      {"what it carries is known before Start", PromisesStay},
       {"misuse is survived", MisuseIsSurvived},
       {"F-H05: nothing is called after Stop", StopUnderTraffic},
       {"a response to a key without a directory arrives", ResponseWithoutDirectoryArrives},

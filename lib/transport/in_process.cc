@@ -551,13 +551,11 @@ class InProcessTransport final : public Transport {
       : net_(std::move(net)), member_(net_->AddMember(self)) {}
   ~InProcessTransport() override { net_->Stop(member_); }
 
-  [[nodiscard]] bool carries_standing() const override { return true; }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     if (handler == nullptr) return NullArgument("the transport's handler");
     return net_->Start(member_, identity, handler);
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { net_->SetPeer(member_, peer, endpoint); }
-  [[nodiscard]] bool carries_repairs() const override { return true; }
   void ForgetPeer(NodeId peer) override { net_->ForgetPeer(member_, peer); }
   void Send(Message message) override { net_->Send(member_, std::move(message)); }
   void Stop() override { net_->Stop(member_); }

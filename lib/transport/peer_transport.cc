@@ -24,12 +24,10 @@ class PeerTransport final : public GrpcTransport {
   }
   ~PeerTransport() override { hub_->Stop(); }
 
-  [[nodiscard]] bool carries_standing() const override { return true; }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     return hub_->Start(identity, handler);
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { hub_->SetPeer(peer, endpoint); }
-  [[nodiscard]] bool carries_repairs() const override { return true; }
   void ForgetPeer(NodeId peer) override { hub_->ForgetPeer(peer); }
   void Send(Message message) override { hub_->Send(std::move(message)); }
   void Stop() override { hub_->Stop(); }

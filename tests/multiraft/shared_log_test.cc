@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/election_state.h"
 #include "base/file_errors.h"
 #include "base/xoshiro.h"
 #include "multiraft/host.h"
@@ -163,7 +164,8 @@ TEST_CASE("The writes of many groups share their syncs", "[multiraft]") {
   const uint64_t before = lone.host->Describe().log_syncs;
   int done = 0;
   for (uint64_t group = 0; group < 100; ++group) {
-    groups[group].votes->Store({.epoch = Epoch(1)}, [&](const absl::Status& stored) { done += stored.ok() ? 1 : 0; });
+    StoreElectionState(*groups[group].votes, {.epoch = Epoch(1)},
+                       [&](const absl::Status& stored) { done += stored.ok() ? 1 : 0; });
     groups[group].log->Append({BatchOf(group, 0, 10)},
                               [&](const absl::StatusOr<Offset>& end) { done += end.ok() ? 1 : 0; });
   }
@@ -177,7 +179,7 @@ TEST_CASE("An idle group keeps its records, and doesn't keep the disk from being
     const GroupCatalog::Stores idle = lone.Opened(0);
     const GroupCatalog::Stores busy = lone.Opened(1);
     REQUIRE(lone.Append(*idle.log, BatchOf(0, 0)).ok());
-    REQUIRE(lone.Await([&](Done done) { idle.votes->Store({.epoch = Epoch(5)}, std::move(done)); }).ok());
+    REQUIRE(lone.Await([&](Done done) { StoreElectionState(*idle.votes, {.epoch = Epoch(5)}, std::move(done)); }).ok());
     for (int64_t offset = 0; offset < 300; ++offset) {
       REQUIRE(lone.Append(*busy.log, BatchOf(1, offset, 10'000)).ok());
       REQUIRE(lone.Await([&](Done done) {
@@ -191,7 +193,7 @@ TEST_CASE("An idle group keeps its records, and doesn't keep the disk from being
   lone.Stop();
   REQUIRE(lone.Start().ok());
   const GroupCatalog::Stores idle = lone.Opened(0);
-  CHECK(idle.votes->Load().value().value().epoch == Epoch(5));
+  CHECK(LoadElectionState(*idle.votes).value().value().epoch == Epoch(5));
   CHECK(idle.log->repair()->ReadIntact(Offset(0), 1).value().at(0).crc() == BatchOf(0, 0).crc());
 }
 
@@ -232,7 +234,8 @@ TEST_CASE("Damage anywhere in the shared log costs only batches, which copies re
     for (uint64_t group = 0; group < 3; ++group) groups.push_back(lone.Opened(group));
     for (int64_t offset = 0; offset < kBatches; ++offset) {
       for (uint64_t group = 0; group < 3; ++group) {
-        groups[group].votes->Store({.epoch = Epoch(static_cast<int32_t>(offset))}, [](const absl::Status&) {});
+        StoreElectionState(*groups[group].votes, {.epoch = Epoch(static_cast<int32_t>(offset))},
+                           [](const absl::Status&) {});
         REQUIRE(lone.Append(*groups[group].log, BatchOf(group, offset)).ok());
       }
     }
@@ -252,7 +255,7 @@ TEST_CASE("Damage anywhere in the shared log costs only batches, which copies re
       REQUIRE(lone.Start() == absl::OkStatus());
       for (uint64_t group = 0; group < 3; ++group) {
         const GroupCatalog::Stores stores = lone.StoresOf(group);
-        CHECK(stores.votes->Load().value().value().epoch == Epoch(kBatches - 1));
+        CHECK(LoadElectionState(*stores.votes).value().value().epoch == Epoch(kBatches - 1));
         const LogSurvey survey = stores.log->repair()->Survey([](const Batch&) { return absl::OkStatus(); }).value();
         CHECK(survey.end == Offset(kBatches));
         CHECK((length > 1 || survey.gaps.empty()));

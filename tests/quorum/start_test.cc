@@ -35,6 +35,7 @@ class EagerTransport final : public Transport {
     message.request_incarnation = message.from_incarnation;
     message.request_id = 1;
     message.body = std::move(body);
+    message.standing = Standing();
     handler_->OnMessage(std::move(message));
   }
   // `leader` pushes `batches` in the newest fetch session.
@@ -59,6 +60,7 @@ class EagerTransport final : public Transport {
     message.request_incarnation = identity_.incarnation;
     message.request_id = push.session;
     message.body = std::move(push);
+    message.standing = Standing();
     handler_->OnMessage(std::move(message));
   }
   void Break(NodeId peer) { handler_->OnPeerDisconnected(peer); }

@@ -32,7 +32,7 @@ CoreCluster::CoreCluster(ClusterOptions options)
   for (const auto& node : nodes_.all()) {
     const bool spare = node->id > nodes_.options().voters + nodes_.options().observers;
     const auto place = static_cast<size_t>(node->id - 1);
-    SetProtocol(nodes_.options().protocol, &node->config);
+    node->config.links_are_monitored = nodes_.options().protocol == TestedProtocol::kHost;
     node->config.cluster_id = cluster_id();
     node->config.may_vote = node->id <= nodes_.options().voters || spare;
     node->config.advertised_endpoints = {node->address};

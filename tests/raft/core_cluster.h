@@ -66,6 +66,8 @@ class CoreCluster : private CoreDriver {
   Endpoint address(int id) const { return nodes_.at(id).address; }
   CoreConfig& config(int id) { return nodes_.at(id).config; }  // for the next Start
   IncarnationId incarnation(int id) { return nodes_.at(id).config.incarnation; }
+  // For a made-up message of a replica that has caught up.
+  Standing standing(int id) { return {.history = core(id).history().id, .bound = true}; }
   ClusterId cluster_id() const { return ClusterId(Uuid(1, 0xC1A5)); }
   // The node that leads the highest epoch, 0: none.
   int Leader();

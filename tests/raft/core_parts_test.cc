@@ -209,35 +209,27 @@ TEST_CASE("R-05: a voter that has lost records refuses candidates that lack thos
   CHECK(lost.MayHaveForgotten(end, End(3, 9)));
   CHECK_FALSE(lost.MayHaveForgotten(end, End(3, 10)));
   CHECK_FALSE(lost.MayHaveForgotten(End(3, 10), End(3, 9)));  // the replica has caught up
-  CHECK_FALSE(lost.Describe(end, Epoch(3)).empty());
+  CHECK_FALSE(lost.Describe(end).empty());
   lost.WonRound(end, Epoch(3));  // the leader of that epoch may still commit the records
   CHECK(lost.Lacks(end));
   lost.WonRound(end, Epoch(4));
   CHECK_FALSE(lost.Lacks(end));
 }
 
-// A replica with an empty log may have lost records when its disk was replaced. IsBlankBefore(end) returns true if the
-// replica must therefore refuse a candidate whose log ends at `end`.
-TEST_CASE("R-05: a replica with an empty log restricts its vote until it has caught up") {
+TEST_CASE("R-05: a replica that began empty minds the committed records that it lacks, until it has caught up") {
   LostRecords blank{RecoveredState()};
-  CHECK(blank.IsBlankBefore(End(1, 3)));
-  CHECK_FALSE(blank.IsBlankBefore(End(0, 0)));
-  // This replica votes in epoch 4 for a candidate with an empty log. From then on, the replica also accepts candidates
-  // whose last record is from epoch 4 or later.
-  LostRecords present{RecoveredState()};
-  present.VotedFor(End(0, 0), Epoch(4));
-  CHECK(present.IsBlankBefore(End(3, 3)));
-  CHECK_FALSE(present.IsBlankBefore(End(4, 3)));
-  // An empty replica votes normally again once its log reaches the leader's high watermark. That high watermark must
-  // cover a record of the leader's own epoch.
+  CHECK_FALSE(blank.LacksCommitted(End(1, 1)));
+  blank.HeardOfCommit(Offset(3));
+  CHECK_FALSE(blank.LacksCommitted(End(1, 3)));
+  // Its log must reach a high watermark that covers a record of the leader's own epoch.
   ReplicaLog log{RecoveredState(), Voters({1, 2, 3}), 1000};
   REQUIRE(log.Append(OneCore::Data(0, 1)).ok());
   blank.Followed(log, Epoch(1), Offset(2));
-  CHECK(blank.IsBlankBefore(End(1, 3)));
+  CHECK(blank.LacksCommitted(End(1, 1)));
   blank.Followed(log, Epoch(2), Offset(1));
-  CHECK(blank.IsBlankBefore(End(1, 3)));
+  CHECK(blank.LacksCommitted(End(1, 1)));
   blank.Followed(log, Epoch(1), Offset(1));
-  CHECK_FALSE(blank.IsBlankBefore(End(1, 3)));
+  CHECK_FALSE(blank.LacksCommitted(End(1, 1)));
 }
 
 }  // namespace

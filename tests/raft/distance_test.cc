@@ -78,7 +78,6 @@ TEST_CASE("M-61: a peer's pause isn't taken for distance", "[unmonitored]") {
 }
 
 TEST_CASE("M-61: a transfer to a distant voter elects that one", "[unmonitored]") {
-  if (!TestsHistory()) return;  // followers measure each other by their checks of the history
   const absl::Duration round_trip = absl::Milliseconds(GENERATE(80, 150, 300));
   ClusterOptions options;
   options.voters = GENERATE(3, 5);

@@ -180,6 +180,7 @@ TEST_CASE("late words of a dead leader don't bring it back to life", "[unmonitor
   late.from_incarnation = cluster.incarnation(old_leader);
   late.request_incarnation = late.from_incarnation;
   late.request_id = 1'000'000;
+  late.standing = cluster.standing(old_leader);
   late.body = BeginEpochRequest{cluster.core(old_leader).epoch(), {}};
   const Instant crash = cluster.now();
   cluster.Crash(old_leader);

@@ -116,6 +116,7 @@ TEST_CASE("the leader's new address costs it nothing: the connection that ends i
     m.request_incarnation = m.from_incarnation;
     m.request_id = 1;
     m.body = begin;
+    m.standing = c.standing(leader);
     c.Inject(id, m);
   }
   c.RunFor(Milliseconds(90));

@@ -237,6 +237,7 @@ TEST_CASE("only a replica itself may ask by message, and not for another") {
     m.request_incarnation = m.from_incarnation;
     m.request_id = 77;
     m.body = VoterChangeRequest{c.core(leader).epoch(), change};
+    m.standing = c.standing(leader);
     c.record_sent = true;
     c.ForgetSent();
     c.Inject(leader, m);

@@ -1,4 +1,4 @@
-// What the peers of a OneCore do by themselves under the history rules.
+// What the peers of a OneCore do by themselves.
 #include "raft/one_core.h"
 
 #include "raft/quorum_notes.h"

@@ -2,7 +2,7 @@
 // no honest peer would send, or an order of events that a cluster only meets by luck.
 //
 // The core is node 1 of voters 1, 2 and 3 unless told otherwise. Stores and appends complete when Store() and Sync()
-// say so. Under the history rules, the peers answer an empty core's survey by themselves.
+// say so. The peers answer an empty core's survey by themselves.
 #ifndef QUORATE_TESTS_RAFT_ONE_CORE_H_
 #define QUORATE_TESTS_RAFT_ONE_CORE_H_
 
@@ -37,7 +37,6 @@ struct OneCoreSetup {
   uint64_t snapshot_bytes_per_second = 0;
   std::optional<LogPosition> lost_end = {};
   TestedProtocol protocol = ProtocolUnderTest();
-  bool peers_have_standing = true;  // false: they run a release before 0.4
 };
 
 class OneCore {
@@ -45,8 +44,7 @@ class OneCore {
   using Setup = OneCoreSetup;
 
   explicit OneCore(Setup setup = {}) : random_(42) {
-    SetProtocol(setup.protocol, &config_);
-    peers_have_standing_ = setup.peers_have_standing && config_.keeps_history;
+    config_.links_are_monitored = setup.protocol == TestedProtocol::kHost;
     config_.cluster_id = Cluster();
     config_.self = Key(setup.self);
     config_.incarnation = IncarnationId(Uuid(9, 1));
@@ -104,7 +102,7 @@ class OneCore {
     m.request_id = ++request_id_;
     m.body = std::move(body);
     if (m.IsResponse()) m.request_incarnation = config_.incarnation;
-    if (peers_have_standing_) m.standing = StandingOfPeer();
+    m.standing = StandingOfPeer();
     return m;
   }
   void Receive(const Message& message) {
@@ -248,7 +246,6 @@ class OneCore {
   Standing StandingOfPeer() const;
   void AnswerProbes(const std::vector<Message>& probes);
 
-  bool peers_have_standing_ = false;
   CoreConfig config_;
   Xoshiro random_;
   uint64_t request_id_ = 1000;

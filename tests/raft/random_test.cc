@@ -200,8 +200,8 @@ void Live(uint64_t seed, Totals& totals) {
 
 TEST_CASE("random lives of a quorum keep every invariant and recover", "[slow]") {
   Totals totals;
-  // The simulators run the shipped protocols at length.
-  const int lives = testing::ShortOrLong(100, TestsHistory() ? 400 : 2000);
+  // The simulators run the protocol at length.
+  const int lives = testing::ShortOrLong(100, 400);
   for (int seed = 1; seed <= lives; ++seed) Live(static_cast<uint64_t>(seed), totals);
   CHECK(totals.changes > lives / 2);
   CHECK(totals.transfers > lives * 3 / 20);

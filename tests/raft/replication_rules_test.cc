@@ -162,7 +162,7 @@ TEST_CASE("M-19: the seven logs of the Raft paper's figure 7 end like the leader
       REQUIRE(fetch != follower.sent.rend());
       leader.sent.clear();
       leader.Receive(*fetch);
-      if (other.empty() && TestsHistory()) {  // M-44: the other voters store the barrier
+      if (other.empty()) {  // M-44: the other voters store the barrier
         const int64_t end = leader.core->log_end().end.value();
         leader.Sync();
         leader.Request(3, leader.Fetch(end, end, /*session=*/i + 1));

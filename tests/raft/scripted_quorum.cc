@@ -14,7 +14,6 @@ ScriptedQuorum::ScriptedQuorum(int voters, Founding founding, int spares) : Core
     config.cluster_id = ClusterId(Uuid(1, 2));
     config.self = {NodeId(id), DirectoryId(Uuid(7, static_cast<uint64_t>(id)))};
     config.advertised_endpoints = {{"CONTROLLER", "host", static_cast<uint16_t>(id)}};
-    config.keeps_history = true;
     config.founding = founding;
     if (id <= voters) initial.push_back({config.self, config.advertised_endpoints, 0, 1});
     referee().Watch(&nodes_[id]);

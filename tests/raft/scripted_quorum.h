@@ -1,4 +1,4 @@
-// Cores with the history rules, for tests that replay a run of a model (tests/models).
+// Whole cores, for tests that replay a run of a model (tests/models).
 //
 // A test names the nodes that take part in each step. The others get no message, and their clocks stand still, so a
 // deposed leader or a candidate lasts as long as it does in a model. Disks finish their work at once.

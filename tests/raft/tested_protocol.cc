@@ -11,16 +11,10 @@ namespace quorate::raft {
 
 TestedProtocol ProtocolUnderTest() {
   const char* const value = std::getenv("QUORATE_CORE_PROTOCOL");
-  const std::string name = value == nullptr ? "plain" : value;
-  if (name == "member") return TestedProtocol::kMember;
+  const std::string name = value == nullptr ? "member" : value;
   if (name == "host") return TestedProtocol::kHost;
-  if (name != "plain") FAIL("QUORATE_CORE_PROTOCOL must be plain, member or host");
-  return TestedProtocol::kPlain;
-}
-
-void SetProtocol(TestedProtocol protocol, CoreConfig* config) {
-  config->keeps_history = protocol != TestedProtocol::kPlain;
-  config->links_are_monitored = protocol == TestedProtocol::kHost;
+  if (name != "member") FAIL("QUORATE_CORE_PROTOCOL must be member or host");
+  return TestedProtocol::kMember;
 }
 
 bool IsBackgroundProbe(const Message& message) {

@@ -1,9 +1,8 @@
-// Chooses the protocol that the core's tests and scenarios run. The environment variable QUORATE_CORE_PROTOCOL names
+// Chooses how the core's tests and scenarios learn of failures. The environment variable QUORATE_CORE_PROTOCOL names
 // it, and ctest runs the same program once for each:
 //
-//   plain    (the default) without the history rules, as with stores and transports that haven't opted in
-//   member   with CoreConfig::keeps_history, as a QuorumMember or a controller ships
-//   host     also with CoreConfig::links_are_monitored, as a group of a QuorumHost ships
+//   member   (the default) by timers, as a QuorumMember or a controller does
+//   host     with CoreConfig::links_are_monitored, as a group of a QuorumHost does
 //
 // A host's groups sleep, learn of failures from their links, and agree on a first candidate. The tag [unmonitored]
 // marks the tests of the timers that this replaces, and the run as a host leaves them out.
@@ -13,18 +12,15 @@
 #include <cstdint>
 
 #include "quorate/messages.h"
-#include "quorate/raft/core.h"
 
 namespace quorate::raft {
 
-enum class TestedProtocol : uint8_t { kPlain, kMember, kHost };
+enum class TestedProtocol : uint8_t { kMember, kHost };
 
 TestedProtocol ProtocolUnderTest();
-inline bool TestsHistory() { return ProtocolUnderTest() != TestedProtocol::kPlain; }
 inline bool TestsHost() { return ProtocolUnderTest() == TestedProtocol::kHost; }
-void SetProtocol(TestedProtocol protocol, CoreConfig* config);
 
-// Whether this is a request that the plain protocol lacks: a survey, a notice or a check of the history.
+// Whether this is a survey, a notice or a check of the history. Most tests keep those out of sight.
 bool IsBackgroundProbe(const Message& message);
 
 }  // namespace quorate::raft

@@ -324,7 +324,7 @@ TEST_CASE("what a quiet quorum costs: a follower asks for a sign of life five ti
   // Two followers, one question per 30 ms and a round trip each.
   CHECK(asked > 600);
   CHECK(asked < 680);
-  const size_t probes = TestsHistory() ? 6 * 6 : 0;  // of the history, on each link every 1.8 s
+  const size_t probes = 6 * 6;  // of the history, on each link every 1.8 s
   CHECK(c.sent().size() < 2 * (680 + probes));
 }
 

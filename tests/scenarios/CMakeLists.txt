@@ -7,19 +7,14 @@ quorate_test(scenarios PROGRAM raft
   DEPENDS quorate::raft
   DEFINITIONS QUORATE_SCENARIO_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 
-# The core's tests and the scenarios again, under the protocols that ship (tests/raft/tested_protocol.h).
+# The core's tests and the scenarios again, as a host's group (tests/raft/tested_protocol.h).
 foreach(test IN ITEMS raft scenarios)
-  foreach(protocol IN ITEMS member host)
-    get_property(filters GLOBAL PROPERTY QUORATE_STEMS_OF_${test})
-    list(TRANSFORM filters REPLACE "^(.+)$" "[#\\1]~[.]")
-    if(protocol STREQUAL "host")
-      list(TRANSFORM filters APPEND "~[unmonitored]")
-    endif()
-    list(JOIN filters "," filters)
-    add_test(NAME ${test}_as_${protocol}
-      COMMAND ${CMAKE_COMMAND} -E env QUORATE_CORE_PROTOCOL=${protocol}
-              $<TARGET_FILE:test_raft> --filenames-as-tags "${filters}")
-    set_tests_properties(${test}_as_${protocol} PROPERTIES FAIL_REGULAR_EXPRESSION "No tests ran")
-    quorate_timeout(${test}_as_${protocol} 300)
-  endforeach()
+  get_property(filters GLOBAL PROPERTY QUORATE_STEMS_OF_${test})
+  list(TRANSFORM filters REPLACE "^(.+)$" "[#\\1]~[.]~[unmonitored]")
+  list(JOIN filters "," filters)
+  add_test(NAME ${test}_as_host
+    COMMAND ${CMAKE_COMMAND} -E env QUORATE_CORE_PROTOCOL=host
+            $<TARGET_FILE:test_raft> --filenames-as-tags "${filters}")
+  set_tests_properties(${test}_as_host PROPERTIES FAIL_REGULAR_EXPRESSION "No tests ran")
+  quorate_timeout(${test}_as_host 300)
 endforeach()

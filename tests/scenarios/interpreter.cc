@@ -9,7 +9,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "raft/tested_protocol.h"
 #include "scenarios/verbs.h"
 
 namespace quorate::scenarios {
@@ -85,8 +84,6 @@ std::vector<std::string> Interpreter::Usages() {
 }
 
 absl::StatusOr<std::vector<std::string>> Interpreter::Run(absl::string_view command) {
-  if (absl::ConsumePrefix(&command, "plain ") && raft::TestsHistory()) return std::vector<std::string>();
-  if (absl::ConsumePrefix(&command, "shipped ") && !raft::TestsHistory()) return std::vector<std::string>();
   if (absl::ConsumePrefix(&command, "quietly ") && world_ != nullptr) world_->transcript().SetQuiet(true);
   const absl::Status done = Execute(command);
   if (world_ != nullptr) world_->transcript().SetQuiet(false);

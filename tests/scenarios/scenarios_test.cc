@@ -99,8 +99,8 @@ TEST_CASE("Every scenario goes as it is written", "[scenarios]") {
       FAIL_CHECK(name << ": " << outputs.status().message());
       continue;
     }
-    // The written output is that of the plain protocol. The others must meet the expectations and the invariants.
-    if (raft::TestsHistory()) continue;
+    // The written output is a member's. A host's group must meet the expectations and the invariants.
+    if (raft::TestsHost()) continue;
     if (rewrite) {
       if (const std::string now = script->WithOutputs(*outputs); now != text) {
         std::ofstream(path, std::ios::binary) << now;

@@ -42,7 +42,7 @@ World::World(WorldOptions options) : CoreDriver(options.chunk_bytes), options_(s
     node->id = id;
     // No two clocks show the same.
     node->now = Instant::FromNanos(int64_t{1'000'000'000} * id);
-    raft::SetProtocol(raft::ProtocolUnderTest(), &node->config);
+    node->config.links_are_monitored = raft::TestsHost();
     node->config.cluster_id = Cluster();
     node->config.self = KeyOf(id, 1);
     node->config.may_vote = id <= options_.voters + options_.spares;
@@ -75,10 +75,8 @@ void World::GiveLog(Node& node, const std::vector<Epoch>& epochs) {
         *Batch::Make({end.end, epoch, BatchKind::kData, Cluster().value().low(), 0}, absl::MakeConstSpan(&view, 1)));
   }
   node.disk.synced = node.disk.End().end;
-  if (node.config.keeps_history) {
-    Xoshiro same_for_all(1);
-    node.disk.election.emplace().standing.history = raft::DrawHistoryId(raft::HistoryOrigin::kAdopted, &same_for_all);
-  }
+  Xoshiro same_for_all(1);
+  node.disk.election.emplace().standing.history = raft::DrawHistoryId(raft::HistoryOrigin::kAdopted, &same_for_all);
   referee().OnGivenLog(node);
 }
 

@@ -94,7 +94,7 @@ class World : public raft::CoreDriver {
 
  private:
   void Settle(Node& node);
-  // The probes of the history rules arrive at once and unseen, so that one script fits every tested protocol.
+  // The surveys, notices and checks of the history arrive at once and unseen, so that a script shows only its story.
   void DeliverProbes();
   bool Reaches(const Node& from, const Node& to) const;
   void ReportLosses(const std::vector<Node*>& nodes);

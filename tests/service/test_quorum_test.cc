@@ -62,7 +62,6 @@ class ResignationCounter final : public Transport {
     inner_->Send(std::move(message));
   }
   void Stop() override { inner_->Stop(); }
-  [[nodiscard]] bool carries_standing() const override { return inner_->carries_standing(); }
 
  private:
   const std::unique_ptr<Transport> inner_;

@@ -1,4 +1,6 @@
 // Epoch and vote on disk (rules M-01, R-02; faults F-D04, F-D05, F-D09, F-D10).
+#include "base/election_state.h"
+
 #include <algorithm>
 #include <functional>
 #include <string>
@@ -167,7 +169,7 @@ TEST_CASE("stores that queue up are written once and all acknowledged in order")
   const uint64_t syncs = machine.files.CountOf(FileCall::kSync);
   std::vector<int> order;
   for (int i = 1; i <= 20; ++i) {
-    machine.elections->Store(Vote(i), [&order, i](const absl::Status& status) {
+    StoreElectionState(*machine.elections, Vote(i), [&order, i](const absl::Status& status) {
       if (status.ok()) order.push_back(i);
     });
   }

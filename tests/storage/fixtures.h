@@ -11,6 +11,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/election_state.h"
 #include "base/xoshiro.h"
 #include "quorate/batch.h"
 #include "quorate/status.h"
@@ -146,11 +147,11 @@ class Machine {
   }
   absl::StatusOr<std::optional<ElectionState>> LoadElection() {
     elections = directory->MakeElectionStateStore();
-    return elections->Load();
+    return LoadElectionState(*elections);
   }
   absl::Status StoreElection(const ElectionState& state) {
     std::optional<absl::Status> result;
-    elections->Store(state, [&](absl::Status status) { result = std::move(status); });
+    StoreElectionState(*elections, state, [&](absl::Status status) { result = std::move(status); });
     executor.RunUntilIdle();
     return result.value();
   }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/election_state.h"
 #include "base/file_errors.h"
 #include "storage/file_log_store.h"
 #include "storage/fixtures.h"
@@ -398,7 +399,7 @@ TEST_CASE("calls that never came to run complete when the stores are destroyed, 
   log->TruncateSuffix(Offset(0), [&](const absl::Status& status) { note("truncate", status); });
   CHECK(order.empty());
   log.reset();
-  elections->Store(ElectionState(), [&](const absl::Status& status) { note("vote", status); });
+  StoreElectionState(*elections, ElectionState(), [&](const absl::Status& status) { note("vote", status); });
   elections.reset();
   CHECK(order == std::vector<std::string>{"append", "read", "truncate", "from inside", "vote"});
 }

@@ -64,8 +64,6 @@ struct QuirkyHarness final : TransportHarness, QuirkyWorld {
       inner->Send(std::move(message));
     }
     void Stop() override { inner->Stop(); }
-    [[nodiscard]] bool carries_standing() const override { return true; }
-    [[nodiscard]] bool carries_repairs() const override { return true; }
     QuirkyHarness& harness;
     const std::unique_ptr<Transport> inner;
   };

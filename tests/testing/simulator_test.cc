@@ -392,8 +392,8 @@ class HastyLog final : public LogStore {
 class ForgetfulVotes final : public ElectionStateStore {
  public:
   explicit ForgetfulVotes(std::unique_ptr<Executor> executor) : executor_(std::move(executor)) {}
-  absl::StatusOr<std::optional<ElectionState>> Load() override { return std::optional<ElectionState>(); }
-  void Store(const ElectionState&, absl::AnyInvocable<void(absl::Status) &&> done) override {
+  absl::StatusOr<std::optional<std::string>> Load() override { return std::optional<std::string>(); }
+  void Store(const std::string&, absl::AnyInvocable<void(absl::Status) &&> done) override {
     executor_->Post([done = std::move(done)]() mutable { std::move(done)(absl::OkStatus()); });
   }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/election_state.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/testing/manual_executor.h"
 #include "quorate/testing/storage_conformance.h"
@@ -19,7 +20,7 @@ namespace {
 
 enum class Flaw {
   kNone,
-  kOfRelease01,  // no flaw: it lacks all that came later
+  kDropsBusy,
   kDropsIntroductions,
   kDropsHostVersion,
   kIntroducesOnce,
@@ -31,6 +32,7 @@ enum class Flaw {
   kRebuildsBatches,
   kCallsBackInside,
   kSkipsSameEpoch,
+  kCutsAtZero,
   kRemovesBeforeReplacing,
 };
 
@@ -44,8 +46,6 @@ struct FlawedWorld {
 class FlawedTransport final : public Transport, private PeerHandler {
  public:
   FlawedTransport(std::unique_ptr<Transport> inner, Flaw flaw) : flaw_(flaw), inner_(std::move(inner)) {}
-  [[nodiscard]] bool carries_standing() const override { return flaw_ != Flaw::kOfRelease01; }
-  [[nodiscard]] bool carries_repairs() const override { return flaw_ != Flaw::kOfRelease01; }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     handler_ = handler;
     return inner_->Start(identity, this);
@@ -55,10 +55,7 @@ class FlawedTransport final : public Transport, private PeerHandler {
   void Send(Message message) override {
     if (flaw_ == Flaw::kDropsStandingOfAnswers && message.IsResponse()) message.standing.reset();
     if (flaw_ == Flaw::kNarrowsIds) message.request_id &= UINT32_MAX;
-    if (flaw_ == Flaw::kOfRelease01) {
-      message.standing.reset();
-      if (auto* fetch = std::get_if<FetchRequest>(&message.body)) fetch->repair = fetch->busy = false;
-    }
+    if (auto* fetch = std::get_if<FetchRequest>(&message.body)) fetch->busy &= flaw_ != Flaw::kDropsBusy;
     inner_->Send(std::move(message));
   }
   void Stop() override { inner_->Stop(); }
@@ -68,9 +65,9 @@ class FlawedTransport final : public Transport, private PeerHandler {
   void OnPeerDisconnected(NodeId peer) override { handler_->OnPeerDisconnected(peer); }
   void OnPeerConnected(NodeId peer) override { handler_->OnPeerConnected(peer); }
   absl::Status OnIntroduction(const PeerIntroduction& who) override {
-    if (flaw_ == Flaw::kDropsIntroductions || flaw_ == Flaw::kOfRelease01) return absl::OkStatus();
+    if (flaw_ == Flaw::kDropsIntroductions) return absl::OkStatus();
     if (flaw_ == Flaw::kIntroducesOnce && std::exchange(introduced_, true)) return absl::OkStatus();
-    if (flaw_ == Flaw::kDropsHostVersion) return handler_->OnPeerIntroduced(who.peer, who.quorate_version);
+    if (flaw_ == Flaw::kDropsHostVersion) return handler_->OnIntroduction({who.peer, {}, who.quorate_version});
     const absl::Status verdict = handler_->OnIntroduction(who);
     return flaw_ == Flaw::kIgnoresRefusal ? absl::OkStatus() : verdict;
   }
@@ -144,12 +141,13 @@ struct FlawedLogFixture final : testing::LogStoreFixture, FlawedWorld {
 struct FlawedElectionFixture final : testing::ElectionStateFixture, FlawedWorld {
   struct Adapter final : ElectionStateStore {
     explicit Adapter(FlawedElectionFixture* of) : fixture(of), inner(NewMemoryElectionStateStore(&of->executor)) {}
-    [[nodiscard]] bool keeps_standing() const override { return fixture->flaw != Flaw::kOfRelease01; }
-    absl::StatusOr<std::optional<ElectionState>> Load() override { return fixture->disk; }
-    void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
-      const bool same_epoch = fixture->disk.has_value() && fixture->disk->epoch == state.epoch;
-      if (fixture->flaw != Flaw::kSkipsSameEpoch || !same_epoch) fixture->disk = state;
-      inner->Store(state, std::move(done));
+    absl::StatusOr<std::optional<std::string>> Load() override { return fixture->disk; }
+    void Store(const std::string& bytes, absl::AnyInvocable<void(absl::Status) &&> done) override {
+      const auto epoch_of = [](const std::string& of) { return ElectionStateFromBytes(of).value().epoch; };
+      const bool skips = fixture->flaw == Flaw::kSkipsSameEpoch && fixture->disk.has_value() &&
+                         epoch_of(*fixture->disk) == epoch_of(bytes);
+      if (!skips) fixture->disk = fixture->flaw == Flaw::kCutsAtZero ? bytes.substr(0, bytes.find('\0')) : bytes;
+      inner->Store(bytes, std::move(done));
     }
     FlawedElectionFixture* const fixture;
     const std::unique_ptr<ElectionStateStore> inner;
@@ -157,7 +155,7 @@ struct FlawedElectionFixture final : testing::ElectionStateFixture, FlawedWorld 
   std::unique_ptr<ElectionStateStore> Make() override { return std::make_unique<Adapter>(this); }
   [[nodiscard]] bool survives_restart() const override { return true; }
   bool RunUntil(absl::FunctionRef<bool()> condition) override { return Run(condition); }
-  std::optional<ElectionState> disk;
+  std::optional<std::string> disk;
 };
 
 struct FlawedSnapshotFixture final : testing::SnapshotStoreFixture, FlawedWorld {
@@ -227,6 +225,9 @@ void CheckCaught(const std::vector<Case>& suite, Flaw flaw, absl::string_view pa
 
 TEST_CASE("the transport suite catches deficient transports", "[transport][deficient]") {
   const auto suite = testing::TransportConformanceChecks();
+  CheckCaught<FlawedHarness>(suite, Flaw::kDropsIntroductions, "are introduced");
+  CheckCaught<FlawedHarness>(suite, Flaw::kDropsHostVersion, "are introduced");
+  CheckCaught<FlawedHarness>(suite, Flaw::kDropsBusy, "it is busy");
   CheckCaught<FlawedHarness>(suite, Flaw::kIntroducesOnce, "are introduced");
   CheckCaught<FlawedHarness>(suite, Flaw::kIgnoresRefusal, "the handler refuses");
   CheckCaught<FlawedHarness>(suite, Flaw::kDropsStandingOfAnswers, "a standing");
@@ -240,17 +241,12 @@ TEST_CASE("the storage suites catch deficient stores", "[transport][deficient]")
   CheckCaught<FlawedLogFixture>(log, Flaw::kRebuildsBatches, "control batches");
   CheckCaught<FlawedLogFixture>(log, Flaw::kCallsBackInside, "inside the call");
   CheckCaught<FlawedElectionFixture>(testing::ElectionStateConformance(), Flaw::kSkipsSameEpoch, "within an epoch");
+  CheckCaught<FlawedElectionFixture>(testing::ElectionStateConformance(), Flaw::kCutsAtZero, "the latest state");
   CheckCaught<FlawedSnapshotFixture>(testing::SnapshotStoreConformance(), Flaw::kRemovesBeforeReplacing, "in place");
 }
 
-TEST_CASE("an adapter of an earlier release fails only if later features are required",
-          "[transport][deficient][slow]") {
-  CheckLacks<FlawedHarness>(testing::TransportConformanceChecks, Flaw::kOfRelease01,
-                            {"carries_repairs", "carries_standing", "OnIntroduction", "OnIntroduction", "busy"});
-  CheckLacks<FlawedHarness>(testing::TransportConformanceChecks, Flaw::kDropsIntroductions,
-                            {"OnIntroduction", "OnIntroduction"});
-  CheckLacks<FlawedHarness>(testing::TransportConformanceChecks, Flaw::kDropsHostVersion, {"both versions"});
-  CheckLacks<FlawedElectionFixture>(testing::ElectionStateConformance, Flaw::kOfRelease01, {"keeps_standing", "owner"});
+TEST_CASE("a store without an owner fails only if all features are required", "[transport][deficient][slow]") {
+  CheckLacks<FlawedElectionFixture>(testing::ElectionStateConformance, Flaw::kNone, {"owner"});
 }
 
 }  // namespace

@@ -78,15 +78,12 @@ struct Sink final : PeerHandler {
       const std::lock_guard<std::mutex> lock(mutex);
       introductions.push_back(who);
     }
-    return PeerHandler::OnIntroduction(who);
+    if (who.quorate_version >= version_needed) return absl::OkStatus();
+    return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "too old for this cluster");
   }
   std::vector<PeerIntroduction> Introductions() {
     const std::lock_guard<std::mutex> lock(mutex);
     return introductions;
-  }
-  absl::Status OnPeerIntroduced(const ReplicaKey&, int16_t quorate_version) override {
-    if (quorate_version >= version_needed) return absl::OkStatus();
-    return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "too old for this cluster");
   }
   std::function<void(Message)> on_message;
   std::atomic<int16_t> version_needed{0};

@@ -23,6 +23,9 @@
 // The protocol is KRaft's (KIP-595, 853, 996): followers fetch, the leader never pushes to somebody who did not ask.
 // Where it departs from KRaft and from the Raft paper, and why, is docs/manual/kafka-compatibility.md.
 //
+// The driver stores each ElectionState and carries each Message whole, standings included (quorate/history.h). It
+// proposes nothing while holds_proposals(), and obeys Effects::forget_applied.
+//
 // Link quorate::raft. Single-threaded: one thread at a time, in any way the driver likes.
 #ifndef QUORATE_RAFT_CORE_H_
 #define QUORATE_RAFT_CORE_H_
@@ -65,9 +68,6 @@ struct CoreConfig {
   QuorumTimeouts timeouts;
   uint32_t fetch_credit_bytes = 4u << 20;
   size_t tail_cache_bytes = 8u << 20;
-  // Enables the rules of quorate/history.h. The driver must then store ElectionState::standing, carry
-  // Message::standing, and obey holds_proposals() and Effects::forget_applied.
-  bool keeps_history = true;
   Founding founding = Founding::kMajority;
   // The snapshots of SnapshotTaken are of no use to followers. They get the one of OfferSnapshot instead.
   bool offers_on_demand = false;
@@ -82,7 +82,7 @@ struct CoreConfig {
   bool has_surviving_state = false;
   // With state_precedes_log: the last epoch of the quorum that the state comes from. A founding begins far above it.
   Epoch state_epoch = {};
-  // With state_precedes_log and keeps_history: a checksum of the backup that the state comes from, or 0. Once all
+  // With state_precedes_log: a checksum of the backup that the state comes from, or 0. Once all
   // others answer that they are empty, this replica founds the quorum alone, and they join it.
   uint64_t backup = 0;
   // With links_are_monitored. The bytes of records that one push to this peer may have. After 0, the driver must call

@@ -5,7 +5,7 @@
 //   Recovery recovery;
 //   bounds = log->Open([&](const Batch& batch) { return recovery.Visit(batch); });
 //   if (*recovery.MustReset(*bounds, newest)) { log->ResetTo(*newest, …); bounds = {*newest, *newest}; }
-//   auto core = Core::Make(config, recovery.Finish(*bounds, *election_state->Load(), snapshot), random);
+//   auto core = Core::Make(config, recovery.Finish(*bounds, election_state, snapshot), random);
 //
 // The newest snapshot that could be verified is what this replica knows to be committed. A crash may have come between
 // the arrival of a snapshot and the reset of the log to it; MustReset sees that, and the reset is done now.

@@ -1,9 +1,9 @@
 // File: quorate/testing/conformance_options.h
 //
-// Later releases have added features to the interfaces of stores and transports. An adapter without them is still
+// Later releases have added features to the interfaces of stores. An adapter without them is still
 // correct, so the conformance suites report such a gap and pass. A new adapter should have them all:
 //
-//   for (const TransportCheck& check : TransportConformanceChecks({.require_all_features = true})) { … }
+//   for (const auto& test : LogStoreConformance({.require_all_features = true})) { … }
 //
 // A feature that an adapter offers, but gets wrong, always fails. docs/manual/custom-adapters.md lists the features.
 #ifndef QUORATE_TESTING_CONFORMANCE_OPTIONS_H_

@@ -63,8 +63,6 @@ class GroupPort::Face final : public Transport {
   void ForgetPeer(NodeId peer) override { port_->ForgetPeer(peer); }
   void Send(Message message) override { port_->Send(std::move(message)); }
   void Stop() override { port_->Stop(); }
-  [[nodiscard]] bool carries_standing() const override { return true; }
-  [[nodiscard]] bool carries_repairs() const override { return true; }
 
  private:
   const std::shared_ptr<void> host_;

@@ -148,10 +148,10 @@ std::vector<PeerHostStatus> HostLinks::Describe() const {
 }
 
 // Both hosts dial, so a host that this one doesn't know yet introduces itself again before its link is up.
-absl::Status HostLinks::OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) {
+absl::Status HostLinks::OnIntroduction(const PeerIntroduction& who) {
   const MutexLock lock(mutex_);
-  const auto link = links_.find(peer.id);
-  if (link != links_.end()) link->second.level = std::max(quorate_version, kQuorumLevelMin);  // release 0.4 says 0
+  const auto link = links_.find(who.peer.id);
+  if (link != links_.end()) link->second.level = std::max(who.quorate_version, kQuorumLevelMin);  // release 0.4 says 0
   return absl::OkStatus();
 }
 

@@ -156,7 +156,7 @@ class HostLinks final : private PeerHandler {
   void OnPeerMessagePart(const PeerMessagePart& part) override;
   void OnPeerConnected(NodeId peer) override { SetConnected(peer, true); }
   void OnPeerDisconnected(NodeId peer) override { SetConnected(peer, false); }
-  absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override;
+  absl::Status OnIntroduction(const PeerIntroduction& who) override;
 
   void SetConnected(NodeId host, bool connected);
   // Returns whether the bundle's messages are to be delivered.

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/election_state.h"
 #include "multiraft/log/call_order.h"
 #include "multiraft/log/group_log_repair.h"
 #include "quorate/limits.h"
@@ -180,21 +181,24 @@ class GroupVotes final : public ElectionStateStore {
       : log_(*parts.log), group_(*parts.group), owner_(parts.owner), use_(parts), calls_(parts.executors) {}
 
   [[nodiscard]] std::optional<StoreOwner> owner() const override { return owner_; }
-  [[nodiscard]] bool keeps_standing() const override { return true; }
 
-  absl::StatusOr<std::optional<ElectionState>> Load() override {
+  absl::StatusOr<std::optional<std::string>> Load() override {
     const Change change(log_);
     if (!change.status().ok()) return change.status();
     const std::string& body = group_.index.vote().body;
     const std::optional<ElectionState> vote = ParseVote(body);
-    if (vote.has_value() || body.empty()) return vote;
+    if (vote.has_value()) return std::make_optional(ElectionStateToBytes(*vote));
+    if (body.empty()) return std::optional<std::string>();
     return MakeError(Reason::kCorruption, Outcome::kNotApplied, "the group's vote can't be read");
   }
 
-  void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
-    const std::string body = EncodeVote(state);
+  void Store(const std::string& bytes, absl::AnyInvocable<void(absl::Status) &&> done) override {
+    const absl::StatusOr<ElectionState> state = ElectionStateFromBytes(bytes);
+    if (!state.ok())
+      done = [done = std::move(done), why = state.status()](const absl::Status&) mutable { std::move(done)(why); };
+    const std::string body = state.ok() ? EncodeVote(*state) : "";
     Change change(log_);
-    if (change.status().ok()) change.Write(group_, EntryType::kVote, body);
+    if (state.ok() && change.status().ok()) change.Write(group_, EntryType::kVote, body);
     calls_.AfterWrite(change, std::move(done));
   }
 

@@ -131,12 +131,10 @@ class FaultyTransport final : public Transport {
   FaultyTransport(ClusterFaults* faults, NodeId self, std::unique_ptr<Transport> inner)
       : faults_(faults), self_(self), inner_(std::move(inner)) {}
 
-  [[nodiscard]] bool carries_standing() const override { return inner_->carries_standing(); }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     return inner_->Start(identity, handler);
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
-  [[nodiscard]] bool carries_repairs() const override { return inner_->carries_repairs(); }
   void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
   void Send(Message message) override {
     if (!faults_->IsIsolated(self_) && !faults_->IsIsolated(message.to.id)) inner_->Send(std::move(message));

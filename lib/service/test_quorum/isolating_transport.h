@@ -30,8 +30,6 @@ class IsolatingTransport final : public Transport, private PeerHandler {
     if (!*isolated_) inner_->Send(std::move(message));
   }
   void Stop() override { inner_->Stop(); }
-  [[nodiscard]] bool carries_standing() const override { return inner_->carries_standing(); }
-  [[nodiscard]] bool carries_repairs() const override { return inner_->carries_repairs(); }
 
  private:
   void OnMessage(Message message) override {
@@ -42,9 +40,6 @@ class IsolatingTransport final : public Transport, private PeerHandler {
   }
   void OnPeerDisconnected(NodeId peer) override { handler_->OnPeerDisconnected(peer); }
   void OnPeerConnected(NodeId peer) override { handler_->OnPeerConnected(peer); }
-  absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override {
-    return handler_->OnPeerIntroduced(peer, quorate_version);
-  }
   absl::Status OnIntroduction(const PeerIntroduction& introduction) override {
     return handler_->OnIntroduction(introduction);
   }

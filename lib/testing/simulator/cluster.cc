@@ -272,8 +272,7 @@ absl::Status Cluster::Launch(Node* node) {
   dependencies.snapshots = WatchSnapshotStore(std::move(stores->snapshots), referee_, index);
   dependencies.transport = network_->MakeTransport(index, node->endpoint);
   if (subject_.transport) dependencies.transport = subject_.transport(std::move(dependencies.transport));
-  node->heals = dependencies.log->repair() != nullptr && dependencies.snapshots != nullptr &&
-                dependencies.transport != nullptr && dependencies.transport->carries_repairs();
+  node->heals = dependencies.log->repair() != nullptr && dependencies.snapshots != nullptr;
   dependencies.state_machine = node->state.get();
   dependencies.clock = node->machine.clock();
   dependencies.random = &node->random;
@@ -537,7 +536,7 @@ absl::Status Cluster::OpenStorageOnce(int index) {
   {
     const std::unique_ptr<ElectionStateStore> votes =
         WatchElectionStateStore(std::move(stores->election_state), referee_, index);
-    if (absl::StatusOr<std::optional<ElectionState>> vote = votes->Load(); !vote.ok()) return vote.status();
+    if (absl::Status loaded = votes->Load().status(); !loaded.ok()) return loaded;
     const std::unique_ptr<LogStore> log = WatchLogStore(std::move(stores->log), referee_, index);
     absl::StatusOr<LogBounds> bounds = log->Open([](const Batch&) { return absl::OkStatus(); });
     if (!bounds.ok()) return bounds.status();

@@ -223,6 +223,7 @@ void ElectionChecks::Sends(int node, const Message& message) {
   }
   CheckNamedLeader(replica, message);
   replica.incarnation = message.from_incarnation;
+  if (message.standing.has_value()) replica.history = message.standing->history;
   if (const auto* vote = std::get_if<VoteResponse>(&message.body)) {
     // Skip CheckGrant for a repeated vote. A voter that has voted for a candidate repeats that vote on request, even if
     // its own log has changed (M-04) or it has restarted.

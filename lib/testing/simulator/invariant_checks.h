@@ -67,6 +67,7 @@ struct Replica {
   std::optional<Epoch> leads;  // the last epoch in which the replica became the leader
   uint64_t truncations = 0;
   IncarnationId incarnation;         // from its latest message
+  HistoryId history;                 // likewise
   uint64_t session = 0;              // the session id of its latest fetch
   const raft::Core* core = nullptr;  // null before the incarnation's first step, and after it ends
   absl::Duration fetch_timeout;

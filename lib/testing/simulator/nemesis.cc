@@ -76,6 +76,7 @@ bool Plots::TellFalseHistory(int index) {
   message.request_incarnation = replica.incarnation;
   message.request_id = replica.session;
   message.body = std::move(lie);
+  message.standing = {.history = replica.history};
   node.excuse = "it was told of another history";
   target_.cluster->network().Inject(index, message);
   return true;

@@ -135,12 +135,10 @@ class SimNetwork::SimTransport final : public Transport {
   }
   ~SimTransport() override { Stop(); }
 
-  [[nodiscard]] bool carries_standing() const override { return true; }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     return network_->Start(port_, identity, handler);
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { network_->SetPeer(port_, peer, endpoint); }
-  [[nodiscard]] bool carries_repairs() const override { return true; }
   void ForgetPeer(NodeId peer) override { port_->peers.erase(peer); }
   void Send(Message message) override { network_->Send(port_, std::move(message)); }
   void Stop() override { network_->Close(port_, kConnectTime); }

@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/election_state.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/testing/manual_executor.h"
 
@@ -57,7 +58,7 @@ absl::Status Stranger::Prepare(Epoch epoch) {
   if (!stores.ok()) return stores.status();
   const absl::StatusOr<LogBounds> opened = stores->log->Open([](const Batch&) { return absl::OkStatus(); });
   if (!opened.ok()) return opened.status();
-  const absl::StatusOr<std::optional<ElectionState>> loaded = stores->election_state->Load();
+  const absl::StatusOr<std::optional<ElectionState>> loaded = LoadElectionState(*stores->election_state);
   if (!loaded.ok()) return loaded.status();
   const std::vector<absl::string_view> records(kRecords, "1 k0 w another-cluster");
   Batch::Header header;
@@ -68,7 +69,7 @@ absl::Status Stranger::Prepare(Epoch epoch) {
   stores->log->Append({*std::move(batch)}, [](absl::StatusOr<Offset>) {});
   ElectionState state;
   state.epoch = epoch;
-  stores->election_state->Store(state, [](absl::Status) {});
+  StoreElectionState(*stores->election_state, state, [](absl::Status) {});
   executor.RunUntilIdle();
   stores->log.reset();
   stores->election_state.reset();
@@ -161,6 +162,7 @@ bool QuorumFaults::ClaimLeadership(int index) {
     lie.to = node.key;
     lie.request_id = 1;
     lie.body = BeginEpochRequest{now.epoch, {liar.endpoint}};
+    lie.standing = {.history = target_.cluster->referee().At(index).history};
     node.excuse = "it was told of two leaders in one epoch";
     target_.cluster->network().Inject(index, lie);
     return true;

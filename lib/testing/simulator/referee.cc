@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "base/election_state.h"
 #include "testing/simulator/message_digest.h"
 
 namespace quorate::testing::simulator {
@@ -279,17 +280,19 @@ class ElectionSpy final : public ElectionStateStore {
   ElectionSpy(std::unique_ptr<ElectionStateStore> store, Referee* referee, int node)
       : store_(std::move(store)), referee_(referee), node_(node) {}
 
-  [[nodiscard]] bool keeps_standing() const override { return store_->keeps_standing(); }
-  absl::StatusOr<std::optional<ElectionState>> Load() override {
-    absl::StatusOr<std::optional<ElectionState>> state = store_->Load();
-    if (state.ok()) referee_->ElectionStateLoaded(node_, *state);
+  absl::StatusOr<std::optional<std::string>> Load() override {
+    absl::StatusOr<std::optional<ElectionState>> state = LoadElectionState(*store_);
+    if (!state.ok()) return state.status();
+    referee_->ElectionStateLoaded(node_, *state);
+    if (!state->has_value()) return std::optional<std::string>();
     // Only a forged message contradicts a replica here, and that fault ends with the halt. The mark would make the
     // replica refuse its true leader's snapshots until an operator replaces its disk (M-47).
-    if (state.ok() && state->has_value()) (*state)->standing.contradicted = false;
-    return state;
+    (*state)->standing.contradicted = false;
+    return std::make_optional(ElectionStateToBytes(**state));
   }
-  void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
-    store_->Store(state, [this, state, done = std::move(done)](absl::Status stored) mutable {
+  void Store(const std::string& bytes, absl::AnyInvocable<void(absl::Status) &&> done) override {
+    const ElectionState state = ElectionStateFromBytes(bytes).value_or(ElectionState());
+    store_->Store(bytes, [this, state, done = std::move(done)](absl::Status stored) mutable {
       if (stored.ok()) referee_->ElectionStatePersisted(node_, state);
       std::move(done)(std::move(stored));
     });

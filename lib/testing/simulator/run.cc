@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "base/election_state.h"
 #include "base/xoshiro.h"
 #include "quorate/testing/manual_executor.h"
 #include "quorate/testing/simulator.h"
@@ -60,7 +61,7 @@ void AuditDisk(Cluster* cluster, int index) {
     return cluster->referee().Fail("I-12", absl::StrCat("what is synced on the disk of node ", index,
                                                         " doesn't open: ", stores.status().message()));
   }
-  absl::StatusOr<std::optional<ElectionState>> vote = stores->election_state->Load();
+  absl::StatusOr<std::optional<ElectionState>> vote = LoadElectionState(*stores->election_state);
   std::vector<Batch> batches;
   absl::StatusOr<LogBounds> bounds = stores->log->Open([&batches](const Batch& batch) {
     batches.push_back(batch);

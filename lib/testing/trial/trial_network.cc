@@ -51,9 +51,6 @@ class TrialNetwork::Port final : public Transport, private PeerHandler {
     std::erase_if(network_.arrivals_, [this](const Arrival& arrival) { return arrival.at == self_; });
   }
 
-  [[nodiscard]] bool carries_standing() const override { return host_.transport()->carries_standing(); }
-  [[nodiscard]] bool carries_repairs() const override { return host_.transport()->carries_repairs(); }
-
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     if (absl::Status started = host_.transport()->Start(identity, this); !started.ok()) return started;
     const MutexLock lock(network_.mutex_);
@@ -137,10 +134,6 @@ class TrialNetwork::Port final : public Transport, private PeerHandler {
     if (Connection* const way = Find({self_, peer})) *way = {};
     network_.OweNothingOn({self_, peer});
     network_.arrivals_.push_back({self_, [peer](PeerHandler& node) { node.OnPeerDisconnected(peer); }});
-  }
-
-  absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override {
-    return OnIntroduction({peer, {}, quorate_version});
   }
 
   // No member has a reason to refuse another, so the adapter needn't wait for the verdict: a refusal ends the trial.

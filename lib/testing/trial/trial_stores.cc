@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/election_state.h"
 
 namespace quorate::testing {
 namespace {
@@ -53,26 +54,27 @@ class ElectionStateOnTrial final : public ElectionStateStore {
     calls_->Abandon();
   }
 
-  absl::StatusOr<std::optional<ElectionState>> Load() override {
-    absl::StatusOr<std::optional<ElectionState>> loaded = store_->Load();
-    if (!loaded.ok()) return loaded;
+  absl::StatusOr<std::optional<std::string>> Load() override {
+    absl::StatusOr<std::optional<ElectionState>> loaded = LoadElectionState(*store_);
+    if (!loaded.ok()) return loaded.status();
     const ElectionState found = loaded->value_or(ElectionState());
     const bool keeps_vote = promised_->voted_for.id == kNoNode || found.voted_for == promised_->voted_for;
-    if (found.epoch > promised_->epoch || (found.epoch == promised_->epoch && keeps_vote)) return loaded;
+    if (found.epoch > promised_->epoch || (found.epoch == promised_->epoch && keeps_vote))
+      return loaded->has_value() ? std::make_optional(ElectionStateToBytes(found)) : std::nullopt;
     const auto text = [](const ElectionState& state) {
       return absl::StrCat("epoch ", state.epoch.value(), " with the vote ", state.voted_for.ToString());
     };
     return absl::InternalError(absl::StrCat("the election state was stored as ", text(*promised_),
                                             ", but Load returns ", loaded->has_value() ? text(found) : "none"));
   }
-  void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
+  void Store(const std::string& bytes, absl::AnyInvocable<void(absl::Status) &&> done) override {
+    const ElectionState state = ElectionStateFromBytes(bytes).value_or(ElectionState());
     auto remember = [promised = promised_, state, done = std::move(done)](absl::Status status) mutable {
       if (status.ok()) *promised = state;
       std::move(done)(std::move(status));
     };
-    store_->Store(state, calls_->Track<absl::Status>("ElectionStateStore::Store", std::move(remember)));
+    store_->Store(bytes, calls_->Track<absl::Status>("ElectionStateStore::Store", std::move(remember)));
   }
-  [[nodiscard]] bool keeps_standing() const override { return store_->keeps_standing(); }
 
  private:
   std::unique_ptr<ElectionStateStore> store_;

@@ -60,7 +60,7 @@ class Trio {
   }
 
   bool Commit(absl::string_view record) {
-    if (!AwaitCommitted()) return false;
+    if (!AwaitCommitted() || Leader()->holds_proposals()) return false;
     const absl::string_view records[] = {record};
     const absl::StatusOr<Offset> base = Leader()->Propose(now_, records, 0);
     return base.ok() && AwaitCommitted() && Leader()->high_watermark() > *base;

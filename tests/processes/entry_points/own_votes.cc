@@ -2,6 +2,8 @@
 // written, so it must go on reading their format.
 #include <cstdio>
 #include <fstream>
+#include <iterator>
+#include <type_traits>
 
 #include "entry_point.h"
 #include "ledger.h"
@@ -20,7 +22,7 @@ template <typename Tag>
 void VisitVoteField(std::ostream& out, StrongUuid<Tag> id) {
   out << id.ToString() << '\n';
 }
-void VisitVoteField(std::ostream& out, uint32_t number) { out << number << '\n'; }
+[[maybe_unused]] void VisitVoteField(std::ostream& out, uint32_t number) { out << number << '\n'; }
 
 template <typename Tag, typename Rep>
 void VisitVoteField(std::istream& in, StrongInt<Tag, Rep>& number) {
@@ -41,38 +43,56 @@ void VisitVoteField(std::istream& in, Number& number) {
   in >> number;
 }
 
-// One line for each field. The guide of release 1.1 doesn't mention the standing, and its reference calls it optional.
-// So there are stores with and without it.
+// On release 1.1, a store keeps the fields of an ElectionState, and this one writes a line for each. That release's
+// guide doesn't mention the standing, and its reference calls it optional. So there are files with and without it.
+//
+// Today a store keeps bytes, and this one writes them behind a mark. It is a template so that it compiles against both.
+template <typename Stored, typename State = ElectionState>
 class VoteFile final : public ElectionStateStore {
  public:
   VoteFile(std::string path, bool has_standing) : path_(std::move(path)), has_standing_(has_standing) {}
 
-  absl::StatusOr<std::optional<ElectionState>> Load() override {
+  absl::StatusOr<std::optional<Stored>> Load() override {
     std::ifstream in(path_);
     if (!in) return std::nullopt;
-    ElectionState state;
+    if constexpr (kKeepsBytes) {
+      if (in.peek() == kBytesMark) return std::string(std::istreambuf_iterator<char>(in), {}).substr(1);
+    }
+    State state;
     VisitFields(static_cast<std::istream&>(in), state);
     if (!in) return absl::DataLossError(path_ + " is damaged");
-    return state;
+    if constexpr (kKeepsBytes) {
+      return ElectionStateToBytes(state);
+    } else {
+      return state;
+    }
   }
 
   // It doesn't sync, because the tests end only processes.
-  void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
+  void Store(const Stored& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
     writer_->Post([this, state, done = std::move(done)]() mutable {
       const std::string next = path_ + ".next";
       std::ofstream out(next);
-      VisitFields(static_cast<std::ostream&>(out), state);
+      if constexpr (kKeepsBytes) {
+        out << kBytesMark << state;
+      } else {
+        VisitFields(static_cast<std::ostream&>(out), state);
+      }
       out.close();
       const bool is_stored = out && std::rename(next.c_str(), path_.c_str()) == 0;
       std::move(done)(is_stored ? absl::OkStatus() : absl::InternalError("can't write " + path_));
     });
   }
 
-  [[nodiscard]] bool keeps_standing() const override { return has_standing_; }
+  // NOLINTNEXTLINE(modernize-use-override): only release 1.1 has this method
+  [[nodiscard]] bool keeps_standing() const { return has_standing_; }
 
  private:
-  template <typename Stream, typename State>
-  void VisitFields(Stream& file, State& state) const {
+  static constexpr bool kKeepsBytes = std::is_same_v<Stored, std::string>;
+  static constexpr char kBytesMark = '#';
+
+  template <typename Stream, typename Fields>
+  void VisitFields(Stream& file, Fields& state) const {
     const auto visit = [&file](auto&... fields) { (VisitVoteField(file, fields), ...); };
     visit(state.epoch, state.voted_for.id, state.voted_for.directory, state.leader);
     if (!has_standing_) return;
@@ -86,6 +106,8 @@ class VoteFile final : public ElectionStateStore {
   const bool has_standing_;
   const std::unique_ptr<Executor> writer_ = ThreadExecutorFactory()->MakeSerial("votes");
 };
+
+using StoredVote = decltype(std::declval<ElectionStateStore&>().Load())::value_type::value_type;
 
 class OwnVotesEntry final : public EntryPoint {
  public:
@@ -110,7 +132,7 @@ class OwnVotesEntry final : public EntryPoint {
     QuorumDependencies dependencies;
     dependencies.log = directory_->MakeLogStore();
     dependencies.election_state =
-        std::make_unique<VoteFile>(settings.Text("data") + "-votes", settings.Has("standing"));
+        std::make_unique<VoteFile<StoredVote>>(settings.Text("data") + "-votes", settings.Has("standing"));
     dependencies.snapshots = directory_->MakeSnapshotStore();
     dependencies.transport = NewTcpTransport({.listener = listener_.get()});
     dependencies.log_sink = FaultyLog();
