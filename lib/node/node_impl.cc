@@ -217,7 +217,7 @@ void NodeImpl::MakeEngine(std::unique_ptr<Transport> transport) {
   auto engine = std::make_unique<quorum::Engine>(std::move(options), std::move(quorum), &applier_);
   applier_.Attach(engine.get(), active_controller_.decided(), active_controller_.doubted());
   engine->versions().set_own(kQuorateVersionMax);
-  engine->versions().KeepToLevel();
+  engine->versions().set_floor(kQuorateVersionMin);
   engine->SetOwner(options_.is_broker ? QuorumOwner::kBroker : QuorumOwner::kController);
   if (lacks_metadata_) engine->HearOfHistory();
   if (dependencies_.member != nullptr) engine->HeedObservers();
@@ -395,6 +395,8 @@ absl::Status NodeImpl::Serve() {
 
 void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   engine_->versions().Require(image->quorate_version());
+  // Not before, because nodes of release 1.1 expect no level, and a held version must leave their data as they are.
+  if (image->quorate_version() >= kQuorateVersionSafeDefaults) engine_->level_gate().Grant(quorum::kQuorumLevelOfNodes);
   access_.OnImage(*image, delta);
   active_controller_.SetRecoveryDue(applier_.recovery_due());
   const bool is_superseded = applier_.PredatesRecovery(*image);

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/apply/inline_executor.h"
+#include "quorum/versions/level_floor.h"
 #include "raft/probes.h"
 
 namespace quorate::quorum {
@@ -29,6 +29,12 @@ absl::Status PeerVersions::Introduce(const PeerIntroduction& who) {
   if (refuses_connections_.load(std::memory_order_relaxed)) {
     if (absl::Status knows = CheckQuorumLevel(peer, who.incarnation); !knows.ok()) return knows;
   }
+  if (who.quorate_version < floor_) {
+    return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                     absl::StrCat("node ", peer.value(), " knows quorate.version up to ", who.quorate_version,
+                                  ", but this release needs ", floor_,
+                                  ": stop all processes and start them with this release, or upgrade to 1.1 first"));
+  }
   const int16_t required = required_.load(std::memory_order_relaxed);
   if (who.quorate_version >= required) return absl::OkStatus();
   return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
@@ -47,9 +53,11 @@ absl::Status PeerVersions::CheckQuorumLevel(NodeId peer, const IncarnationId& pr
   if (least_announced() >= level) return absl::OkStatus();
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto it = known_.find(peer);
-  const int16_t announced = it == known_.end() || it->second.process != process ? int16_t{0} : it->second.quorate;
-  // The level rises unasked, so it spares a peer that announces none: an application's transport may not carry it.
-  if (announced == 0 || announced >= level) return absl::OkStatus();
+  // Only a node's latest process is remembered.
+  if (it == known_.end() || it->second.process != process) return absl::OkStatus();
+  const int16_t announced = it->second.quorate;
+  if (announced >= level) return absl::OkStatus();
+  if (announced < kQuorumLevelMin) return CheckLevelFloor(peer, announced);
   return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
                    absl::StrCat("node ", peer.value(), " knows levels up to ", announced,
                                 ", and this quorum is at level ", level, ": start it with a newer release"));
@@ -66,11 +74,23 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
 bool PeerLinks::Admits(const Message& message) {
   const absl::Status knows = versions_.CheckQuorumLevel(message.from.id, message.from_incarnation);
   if (knows.ok() || raft::KindOfProbe(message) == raft::ProbeKind::kHistoryCheck) return true;
+  ReportRefusal(message.from.id, knows);
+  return false;
+}
+
+absl::Status PeerLinks::OnIntroduction(const PeerIntroduction& who) {
+  absl::Status refusal = versions_.Introduce(who);
+  if (!refusal.ok()) context_.RunUnlessStopped([this, peer = who.peer.id, refusal] { ReportRefusal(peer, refusal); });
+  return refusal;
+}
+
+void PeerLinks::ReportRefusal(NodeId peer, const absl::Status& why) {
   refused_peers_.Holds(context_.Now(), [&](absl::string_view lasts) {
     context_.Log(LogLevel::kWarning, "quorum",
-                 absl::StrCat("event=replica_refused cause=\"", knows.message(), "\"", lasts));
+                 absl::StrCat("event=replica_refused cause=\"", why.message(), "\"", lasts));
   });
-  return false;
+  refusals_.Note(context_.Now(), MakeProblem("peer_too_old", std::string(why.message())), /*subject=*/{},
+                 [this, peer, refused = versions_.Of(peer)] { return versions_.Of(peer) <= refused; });
 }
 
 void PeerLinks::OnMessage(Message message) {
@@ -133,11 +153,7 @@ void PeerLinks::Send(raft::Effects& effects) {
       context_.dependencies.transport->ForgetPeer(peer.id);
     }
   }
-  for (Message& message : effects.send) {
-    auto* const fetch = std::get_if<FetchRequest>(&message.body);
-    if (fetch != nullptr && versions_.IsHeldAtLevelZero()) fetch->busy = false;
-    context_.dependencies.transport->Send(std::move(message));
-  }
+  for (Message& message : effects.send) context_.dependencies.transport->Send(std::move(message));
 }
 
 HostVersion PeerLinks::FindLowestHostVersion() const {

@@ -13,11 +13,13 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "base/lasting_condition.h"
+#include "base/recent_problems.h"
 #include "quorate/host_version.h"
 #include "quorate/transport.h"
 #include "quorate/types.h"
@@ -50,9 +52,8 @@ class PeerVersions {
   }
   // Fails if this process has announced less than the quorum's level.
   [[nodiscard]] absl::Status CheckQuorumLevel(NodeId peer, const IncarnationId& process) const;
-  // For a host whose level is a promise: at level 0, it sends only what release 0.1 knows. Call it before the start.
-  void KeepToLevel() { keeps_to_level_ = true; }
-  [[nodiscard]] bool IsHeldAtLevelZero() const { return keeps_to_level_ && required() == 0; }
+  // The level of the oldest release that forms a cluster with this one. Set it before the transport starts.
+  void set_floor(int16_t version) { floor_ = version; }
 
   // Records the peer's versions. Fails if the peer is too old to be a member of this cluster.
   absl::Status Introduce(const PeerIntroduction& who);
@@ -70,7 +71,7 @@ class PeerVersions {
   };
 
   int16_t own_ = 0;
-  bool keeps_to_level_ = false;
+  int16_t floor_ = 0;
   std::atomic<int16_t> required_{0};
   std::atomic<int16_t> quorum_level_{0};
   std::atomic<bool> refuses_connections_{false};
@@ -107,6 +108,7 @@ class PeerLinks final : public PeerHandler {
   [[nodiscard]] absl::Status CheckReaders(int32_t host_version) const;
   [[nodiscard]] LeastVersion FindLeastVersion() const;
   [[nodiscard]] bool IsConnected(NodeId peer) const { return connected_.contains(peer); }
+  [[nodiscard]] std::vector<HealthProblem> Problems() const { return refusals_.List(context_.Now()); }
   PeerVersions& versions() { return versions_; }
 
  private:
@@ -115,9 +117,10 @@ class PeerLinks final : public PeerHandler {
   void OnPeerMessagePart(const PeerMessagePart& part) override;
   void OnPeerDisconnected(NodeId peer) override;
   void OnPeerConnected(NodeId peer) override;
-  absl::Status OnIntroduction(const PeerIntroduction& who) override { return versions_.Introduce(who); }
+  absl::Status OnIntroduction(const PeerIntroduction& who) override;
 
   bool Admits(const Message& message);
+  void ReportRefusal(NodeId peer, const absl::Status& why);
   void LogPeer(absl::string_view event, NodeId peer, absl::string_view lasts) const;
 
   EngineContext& context_;
@@ -127,6 +130,7 @@ class PeerLinks final : public PeerHandler {
   std::set<NodeId> connected_;  // peers that we have a connection to
   std::map<NodeId, LastingCondition> lost_peers_;
   LastingCondition refused_peers_;
+  RecentProblems refusals_;
   PeerVersions versions_;  // thread-safe
 };
 
