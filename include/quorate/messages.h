@@ -147,19 +147,31 @@ struct SnapshotResponse {
   Bytes data;
 };
 
-// "Who is there, and what do you speak?": a leader asks it of an endpoint before it commits it.
-struct ProbeRequest {
-  Epoch epoch;
-  Bytes repair = {};  // not empty: a damaged member asks for a copy instead. Opaque to transports
+// Five probes. A core answers each with a ProbeResponse, and so tells the sender its standing.
+
+// A leader asks who listens at an address, before it puts that address into the voter set. It goes to kProbePeer.
+struct EndpointCheck {};
+// An empty voter, which is bound to no history, asks whether the quorum exists.
+struct FoundingQuestion {};
+// An empty candidate tells the process `request_incarnation` that it heard from it before it drew the history id.
+struct FounderNotice {};
+// A bound voter shows its history to a node, whichever directory that node has now.
+struct HistoryCheck {};
+// A replica tells a peer that may be asleep that their epoch is over.
+struct EpochNotice {
+  Epoch epoch;  // the new one, so above 0
 };
+// With kWrongCluster, it also refuses any request from another history.
 struct ProbeResponse {
   PeerError error = PeerError::kNone;
   Epoch epoch;
   LeaderInfo leader;
   int16_t kraft_version_min = 0;
   int16_t kraft_version_max = 0;
-  Bytes repair = {};  // the answer to ProbeRequest::repair; up to a little more than limits::kBatchBytesMax
 };
+
+// The id under which a leader connects to the address of an EndpointCheck.
+inline constexpr NodeId kProbePeer{INT32_MIN};
 
 // A replica asks the leader to change the voter set on its behalf: to join by itself (KIP-1186), or to make its new
 // endpoints known (KIP-853, UpdateRaftVoter). Answered when the change is committed or refused.
@@ -174,10 +186,52 @@ struct VoterChangeResponse {
   std::string message;  // why it was refused; at most limits::kPeerTextBytesMax bytes
 };
 
-using MessageBody =
-    std::variant<VoteRequest, VoteResponse, BeginEpochRequest, BeginEpochResponse, EndEpochRequest, EndEpochResponse,
-                 FetchRequest, FetchResponse, ReadRequest, ReadResponse, SnapshotRequest, SnapshotResponse,
-                 ProbeRequest, ProbeResponse, VoterChangeRequest, VoterChangeResponse>;
+// The remaining messages go past the Raft core, and have no standing. Their `bytes` are opaque to a transport, and may
+// be a little more than limits::kBatchBytesMax. Only those of a repair have a request id.
+
+// A damaged member asks any peer for a copy of batches, or of a snapshot.
+struct RepairQuestion {
+  Bytes bytes;  // not empty
+};
+struct RepairAnswer {
+  Bytes bytes;
+};
+
+// Members call each other. A member drops a topic that it doesn't know.
+enum class SideTopic : uint8_t {
+  kCalls = 1,     // a follower passes writes and changes of the members on to its leader
+  kClock = 2,     // for the time in records
+  kDigest = 3,    // a comparison of the replicas' states
+  kRoll = 8,      // who answers, and with which problems
+  kLag = 12,      // what a follower has applied
+  kProgram = 13,  // the voters' migrations, and their databases' settings
+};
+struct SideRequest {
+  SideTopic topic = SideTopic::kCalls;
+  HistoryId history;  // the sender's, or zero
+  Bytes bytes;
+};
+struct SideResponse {
+  SideTopic topic = SideTopic::kCalls;
+  HistoryId history;
+  Bytes bytes;
+};
+
+// A QuorumHost sends the messages of all its groups to another host.
+struct HostBundle {
+  Bytes bytes;  // not empty
+};
+// A host tells another how its work goes. It is a response, so that it doesn't wait behind the sender's bundles.
+struct HostPulse {
+  Bytes bytes;  // not empty
+};
+
+// A later release may add alternatives and fields. PeerCodec knows them all.
+using MessageBody = std::variant<VoteRequest, VoteResponse, BeginEpochRequest, BeginEpochResponse, EndEpochRequest,
+                                 EndEpochResponse, FetchRequest, FetchResponse, ReadRequest, ReadResponse,
+                                 SnapshotRequest, SnapshotResponse, EndpointCheck, FoundingQuestion, FounderNotice,
+                                 HistoryCheck, EpochNotice, ProbeResponse, VoterChangeRequest, VoterChangeResponse,
+                                 RepairQuestion, RepairAnswer, SideRequest, SideResponse, HostBundle, HostPulse>;
 
 struct Message {
   ClusterId cluster_id;
@@ -187,7 +241,7 @@ struct Message {
   // receiver then accepts it as its own. A zero directory matches any.
   ReplicaKey to;
   // In a response: the incarnation and number of the request that it answers, so that an answer to a
-  // previous life or an abandoned request is dropped. In a request: its own, except in a founder's notice.
+  // previous life or an abandoned request is dropped. In a request: its own, except in a FounderNotice.
   IncarnationId request_incarnation;
   uint64_t request_id = 0;
   MessageBody body;

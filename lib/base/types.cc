@@ -3,7 +3,6 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "base/overloaded.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "quorate/messages.h"
@@ -90,24 +89,32 @@ std::shared_ptr<LogSink> NullLogSink() { return std::make_shared<Null>(); }
 
 // ---- quorate/messages.h ---------------------------------------------------------------------------------------------
 
-bool Message::IsResponse() const {
-  return std::visit(Overloaded{[](const VoteResponse&) { return true; }, [](const BeginEpochResponse&) { return true; },
-                               [](const EndEpochResponse&) { return true; }, [](const FetchResponse&) { return true; },
-                               [](const ReadResponse&) { return true; }, [](const SnapshotResponse&) { return true; },
-                               [](const ProbeResponse&) { return true; },
-                               [](const VoterChangeResponse&) { return true; }, [](const auto&) { return false; }},
-                    body);
-}
+namespace {
 
-absl::string_view Message::TypeName() const {
-  static constexpr absl::string_view kNames[] = {
-      "VoteRequest",     "VoteResponse",     "BeginEpochRequest",  "BeginEpochResponse",
-      "EndEpochRequest", "EndEpochResponse", "FetchRequest",       "FetchResponse",
-      "ReadRequest",     "ReadResponse",     "SnapshotRequest",    "SnapshotResponse",
-      "ProbeRequest",    "ProbeResponse",    "VoterChangeRequest", "VoterChangeResponse"};
-  static_assert(std::size(kNames) == std::variant_size_v<MessageBody>);
-  return kNames[body.index()];
-}
+struct MessageType {
+  absl::string_view name;
+  bool is_response = false;
+};
+
+// In the order of MessageBody.
+constexpr MessageType kMessageTypes[] = {
+    {"VoteRequest", false},        {"VoteResponse", true},        {"BeginEpochRequest", false},
+    {"BeginEpochResponse", true},  {"EndEpochRequest", false},    {"EndEpochResponse", true},
+    {"FetchRequest", false},       {"FetchResponse", true},       {"ReadRequest", false},
+    {"ReadResponse", true},        {"SnapshotRequest", false},    {"SnapshotResponse", true},
+    {"EndpointCheck", false},      {"FoundingQuestion", false},   {"FounderNotice", false},
+    {"HistoryCheck", false},       {"EpochNotice", false},        {"ProbeResponse", true},
+    {"VoterChangeRequest", false}, {"VoterChangeResponse", true}, {"RepairQuestion", false},
+    {"RepairAnswer", true},        {"SideRequest", false},        {"SideResponse", true},
+    {"HostBundle", false},         {"HostPulse", true},
+};
+static_assert(std::size(kMessageTypes) == std::variant_size_v<MessageBody>);
+
+}  // namespace
+
+bool Message::IsResponse() const { return kMessageTypes[body.index()].is_response; }
+
+absl::string_view Message::TypeName() const { return kMessageTypes[body.index()].name; }
 
 // ---- quorate/state_machine.h ----------------------------------------------------------------------------------------
 

@@ -16,7 +16,6 @@
 #include "quorum/engine.h"
 #include "quorum/guarded.h"
 #include "quorum/versions/level_floor.h"
-#include "raft/probes.h"
 #include "service/member/safe_start.h"
 #include "storage/directory_hold.h"
 #include "storage/layout.h"
@@ -426,7 +425,7 @@ void Host::AnswerForAbsent(const Envelope& envelope, const Message& message) {
   // But a seat that names this very disk is a founder's, which this host has yet to take (M-200).
   if (std::holds_alternative<BeginEpochRequest>(message.body) && message.to.directory != disk())
     Join(envelope, Definition::Origin::kRestored);
-  const bool surveys = raft::KindOfProbe(message) == raft::ProbeKind::kFoundingQuestion;
+  const bool surveys = std::holds_alternative<FoundingQuestion>(message.body);
   const std::optional<Definition> known = surveys ? catalog_.Find(message.cluster_id) : std::nullopt;
   if (known.has_value() &&
       (known->generation > envelope.generation ||

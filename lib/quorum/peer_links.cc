@@ -3,14 +3,15 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/message_kinds.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/apply/inline_executor.h"
 #include "quorum/versions/level_floor.h"
-#include "raft/probes.h"
 
 namespace quorate::quorum {
 
@@ -72,9 +73,16 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
 
 // A connection may be older than the quorum's level. A peer of any release may show that it has another history.
 bool PeerLinks::Admits(const Message& message) {
-  const absl::Status knows = versions_.CheckQuorumLevel(message.from.id, message.from_incarnation);
-  if (knows.ok() || raft::KindOfProbe(message) == raft::ProbeKind::kHistoryCheck) return true;
-  ReportRefusal(message.from.id, knows);
+  absl::Status refusal = versions_.CheckQuorumLevel(message.from.id, message.from_incarnation);
+  if (refusal.ok() && !message.standing.has_value() && !IsOpaque(message.body)) {
+    refusal = MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                        absl::StrCat("node ", message.from.id.value(),
+                                     " sends no standing. If it runs release 1.1 on its own vote store or transport, "
+                                     "stop all members and start them with this release. Otherwise its transport "
+                                     "loses Message::standing"));
+  }
+  if (refusal.ok() || std::holds_alternative<HistoryCheck>(message.body)) return true;
+  ReportRefusal(message.from.id, refusal);
   return false;
 }
 
@@ -99,7 +107,7 @@ void PeerLinks::OnMessage(Message message) {
   // executor) is idle.
   context_.strand.Enter([this, message = std::move(message)] {
     if (!context_.runs() || !Admits(message)) return;
-    if (side_ != nullptr && raft::KindOfProbe(message) == raft::ProbeKind::kSide) return side_->OnSideMessage(message);
+    if (side_ != nullptr && IsSideMessage(message.body)) return side_->OnSideMessage(message);
     if (context_.tenancy != nullptr && !intake_.Admits(message)) return;
     context_.core->Receive(context_.Now(), message);
   });

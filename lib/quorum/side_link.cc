@@ -28,35 +28,27 @@ absl::Status MalformedCall() {
   return MakeError(Reason::kCorruption, Outcome::kUnknown, "a call between two members arrived malformed");
 }
 
-Bytes SideLink::Wrap(SideTopic topic, absl::string_view bytes) const {
-  std::string out;
-  AppendLittleEndian(static_cast<uint8_t>(topic), &out);
-  AppendLittleEndian(history_.value().high(), &out);
-  AppendLittleEndian(history_.value().low(), &out);
-  PutSized(bytes, &out);
-  return Bytes::FromString(std::move(out));
-}
-
 void SideLink::Ask(NodeId peer, SideTopic topic, absl::string_view bytes) {
-  link_.Send(ReplicaKey{peer}, link_.identity()->incarnation, raft::kSideRequestId,
-             raft::ProbeRequestWith(Wrap(topic, bytes)));
+  link_.Send(ReplicaKey{peer}, link_.identity()->incarnation, /*request_id=*/0,
+             SideRequest{topic, history_, Bytes::FromString(std::string(bytes))});
 }
 
 void SideLink::Answer(const SidePeer& peer, SideTopic topic, absl::string_view bytes) {
-  link_.Send(peer.replica, peer.process, raft::kSideRequestId, raft::ProbeResponseWith(Wrap(topic, bytes)));
+  link_.Send(peer.replica, peer.process, /*request_id=*/0,
+             SideResponse{topic, history_, Bytes::FromString(std::string(bytes))});
 }
 
 std::optional<SideMessage> SideLink::Open(const Message& message) const {
   const TransportIdentity& own = *link_.identity();
   if (message.cluster_id != own.cluster_id || message.from.id == own.self.id) return std::nullopt;
   if (message.IsResponse() && message.request_incarnation != own.incarnation) return std::nullopt;
-  ByteReader in(raft::BytesOfProbe(message));
-  const auto topic = static_cast<SideTopic>(in.Take<uint8_t>());
-  const auto history_high = in.Take<uint64_t>();
-  const HistoryId history(Uuid(history_high, in.Take<uint64_t>()));
-  const absl::string_view bytes = TakeSized(&in);
-  if (!in.ok() || (history != history_ && !history.is_zero() && !history_.is_zero())) return std::nullopt;
-  return SideMessage{topic, {message.from, message.from_incarnation}, message.IsResponse(), bytes};
+  const auto open = [&](const auto* side) -> std::optional<SideMessage> {
+    if (side == nullptr || (side->history != history_ && !side->history.is_zero() && !history_.is_zero()))
+      return std::nullopt;
+    return SideMessage{side->topic, {message.from, message.from_incarnation}, message.IsResponse(), side->bytes.view()};
+  };
+  return message.IsResponse() ? open(std::get_if<SideResponse>(&message.body))
+                              : open(std::get_if<SideRequest>(&message.body));
 }
 
 }  // namespace quorate::quorum

@@ -1,7 +1,7 @@
 // File: quorum/side_link.h
 //
-// The members' own messages, and their way past the Raft core. They travel in a probe's opaque bytes
-// (docs/internals/formats/side-messages.md).
+// The members' own messages, and their way past the Raft core. The format is in
+// docs/internals/formats/side-messages.md.
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_SIDE_LINK_H_
@@ -16,11 +16,8 @@
 #include "quorum/engine_context.h"
 #include "quorum/peer_links.h"
 #include "quorum/repair/repair_link.h"
-#include "raft/probes.h"
 
 namespace quorate::quorum {
-
-using raft::SideTopic;
 
 // The process that has sent a message.
 struct SidePeer {
@@ -56,8 +53,6 @@ class SideLink {
   [[nodiscard]] std::optional<SideMessage> Open(const Message& message) const;
 
  private:
-  [[nodiscard]] Bytes Wrap(SideTopic topic, absl::string_view bytes) const;
-
   RepairLink& link_;
   HistoryId history_;
 };

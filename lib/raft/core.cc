@@ -18,13 +18,13 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "base/invariant.h"
+#include "base/message_kinds.h"
 #include "base/prefetch.h"
 #include "base/simulation.h"
 #include "base/voter_check.h"
 #include "quorate/status.h"
 #include "raft/core_state.h"
 #include "raft/epoch_gaps.h"
-#include "raft/probes.h"
 #include "raft/protocol.h"
 #include "raft/roles.h"
 #include "raft/round_trips.h"
@@ -319,7 +319,7 @@ bool CoreImpl::IsForUs(const Message& message) const {
   if (message.from.id == state_.config.self.id || message.from.id < NodeId(0)) return false;  // F-N11
   // A directory that isn't recorded matches any, so its sender would be counted as whichever voter has that id (F-D16).
   if (message.from.directory.is_zero()) return false;
-  const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
+  const int64_t epoch = EpochOfMessage(message).value();
   // Each restore and recovery skips epochs, so a newcomer may be any distance behind.
   if (state_.log_is_empty() && epoch <= kJoinableEpochMax) return true;
   return epoch - state_.epoch.value() <= kEpochJumpMax;
@@ -327,7 +327,7 @@ bool CoreImpl::IsForUs(const Message& message) const {
 
 void CoreImpl::Receive(Instant now, const Message& message) {
   if (!Begin(now) || !IsForUs(message) || protocol_.committed.is_halting()) return;
-  if (KindOfProbe(message) == ProbeKind::kRepair) return HearOfRepair(message);
+  if (std::holds_alternative<RepairQuestion>(message.body)) return HearOfRepair(message);
   // Without a standing, no rule could tell whether the sender has lost its disk, or belongs to another history.
   if (!message.standing.has_value() || HaltIfLeftBehind(message)) return;
   const bool answers_us = message.IsResponse() && message.request_incarnation == state_.config.incarnation;
@@ -347,8 +347,7 @@ void CoreImpl::Receive(Instant now, const Message& message) {
 
 // A member that asks for a copy has no core yet, and so no standing. But it has had records.
 void CoreImpl::HearOfRepair(const Message& message) {
-  if (message.IsResponse() || !state_.stored.blank || state_.is_restoring() || protocol_.founding.Disregards(message))
-    return;
+  if (!state_.stored.blank || state_.is_restoring() || protocol_.founding.Disregards(message)) return;
   protocol_.history.HearOfHistory();
   protocol_.founding.Step();
 }
@@ -364,7 +363,7 @@ void CoreImpl::ReceiveResponsePart(Instant now, NodeId from, IncarnationId proce
 }
 
 bool CoreImpl::HaltIfLeftBehind(const Message& message) {
-  const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
+  const int64_t epoch = EpochOfMessage(message).value();
   if (epoch - state_.epoch.value() < kLeftBehindEpochGap || state_.log.end_offset() == Offset(0)) return false;
   // Restores skip epochs too, and their histories merely conflict with this one (M-45).
   const Standing& peer = *message.standing;

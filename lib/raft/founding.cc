@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "raft/history.h"
-#include "raft/probes.h"
 
 namespace quorate::raft {
 
@@ -56,7 +55,7 @@ void FoundingSurvey::AskAll() {
       question = {address, state_.outbox.NewRequestId()};
       if (state_.config.links_are_monitored) continue;  // PeerConnected follows, and asks
     }
-    SendProbe(state_.outbox, FoundingQuestion{peer, question.request_id});
+    state_.outbox.Ask(ReplicaKey{peer}, question.request_id, FoundingQuestion());
   }
 }
 
@@ -65,7 +64,7 @@ void FoundingSurvey::PeerConnected(NodeId peer) {
   if (question == questions_.end()) return;
   // A host answers for a deleted replica, and then says that it is gone. Each answer thus looks like a new connection.
   if (state_.config.links_are_monitored && question->second.answer == Answer::kHeardOfHistory) return;
-  SendProbe(state_.outbox, FoundingQuestion{peer, question->second.request_id});
+  state_.outbox.Ask(ReplicaKey{peer}, question->second.request_id, FoundingQuestion());
 }
 
 void FoundingSurvey::OnAnswer(const Message& message) {

@@ -6,9 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/message_kinds.h"
 #include "quorate/limits.h"
 #include "raft/epoch_gaps.h"
-#include "raft/probes.h"
 #include "raft/quorum_notes.h"
 #include "raft/vote_rules.h"
 
@@ -26,10 +26,6 @@ bool AreInConflict(const Standing& a, const Standing& b) {
     return one.bound && (other.bound || (other.has_data && IsFounded(one.history)));
   };
   return excludes(a, b) || excludes(b, a);
-}
-
-Epoch EpochIn(const Message& message) {
-  return std::visit([](const auto& body) { return body.epoch; }, message.body);
 }
 
 // Returns the node that leads the message's epoch according to the message, or kNoNode.
@@ -148,7 +144,7 @@ void History::Campaigns() {
   }
   // These processes are older than the id.
   for (const auto& [node, process] : processes_) {
-    SendProbe(state_.outbox, FounderNotice{process.key, process.incarnation});
+    state_.outbox.Answer({process.key, process.incarnation, state_.outbox.NewRequestId()}, FounderNotice());
   }
 }
 
@@ -164,8 +160,7 @@ Epoch History::DrawNextEpoch() {
 void History::WitnessFounding(const Message& message) {
   if (state_.voters_in_force().FindById(message.from.id) == nullptr) return;
   processes_[message.from.id] = Asker::Of(message);
-  const std::optional<FounderNotice> notice = ProbeAs<FounderNotice>(message);
-  if (notice.has_value() && notice->process == state_.config.incarnation) {
+  if (std::holds_alternative<FounderNotice>(message.body) && message.request_incarnation == state_.config.incarnation) {
     witnessed_[message.from.id] = message.standing->founding;
   }
   StoredStanding next = state_.stored;
@@ -214,7 +209,7 @@ bool History::Screen(const Message& message) {
   const Standing& peer = *message.standing;
   const bool differs = peer.history != state_.history();
   if (differs && HasFutileFounding(message)) {
-    roles_.BecomeUnattached(std::max(state_.epoch, EpochIn(message)));
+    roles_.BecomeUnattached(std::max(state_.epoch, EpochOfMessage(message)));
     DropLog();
   }
   if (RefusesRestore(message)) return false;
@@ -254,10 +249,10 @@ void History::NoteDisk(const Message& message) {
 // that history's voters probe this node by its id.
 bool History::IsReachedByOldQuorum(const Message& message) const {
   const ReplicaKey& self = state_.config.self;
-  const std::optional<HistoryCheck> check = ProbeAs<HistoryCheck>(message);
-  return check.has_value() && check->to == self.id && state_.config.initial_voters.size() == 1 &&
-         state_.voters_in_force().IsSoleVoter(self) && !state_.stored.blank &&
-         OriginOf(state_.history()) != HistoryOrigin::kRecovered && AreInConflict(state_.standing(), *message.standing);
+  return std::holds_alternative<HistoryCheck>(message.body) && message.to.id == self.id &&
+         state_.config.initial_voters.size() == 1 && state_.voters_in_force().IsSoleVoter(self) &&
+         !state_.stored.blank && OriginOf(state_.history()) != HistoryOrigin::kRecovered &&
+         AreInConflict(state_.standing(), *message.standing);
 }
 
 // Two foundings write different batches at the same epoch and offset, so comparing positions wouldn't remove this one.
@@ -266,7 +261,7 @@ bool History::HasFutileFounding(const Message& message) const {
   if (state_.is_bound()) return IsReachedByOldQuorum(message) && !state_.lost_records.Lacks(state_.log.end());
   const Standing& peer = *message.standing;
   if (state_.high_watermark > Offset(0) || !(IsFounded(state_.history()) || IsFounded(peer.history))) return false;
-  return HasHistory(peer) || (LeaderIn(message) == message.from.id && EpochIn(message) >= state_.epoch);
+  return HasHistory(peer) || (LeaderIn(message) == message.from.id && EpochOfMessage(message) >= state_.epoch);
 }
 
 void History::DropLog() {
@@ -312,7 +307,7 @@ bool History::Misleads(const Message& message) const {
   }
   // A current leader of this history has its committed id.
   const NodeId leader = LeaderIn(message);
-  if (leader == kNoNode || leader == state_.config.self.id || EpochIn(message) < state_.epoch) return false;
+  if (leader == kNoNode || leader == state_.config.self.id || EpochOfMessage(message) < state_.epoch) return false;
   return state_.is_bound() || (state_.log.has_data() && IsFounded(peer.history));
 }
 
@@ -345,7 +340,8 @@ void History::RunTimers() {
   const bool rests = state_.config.links_are_monitored && conflicts_.empty();
   const bool probes = std::exchange(peers_changed_, false) || !rests;
   for (const auto& [peer, address] : state_.peers.addresses()) {
-    if (probes && NeedsCheck(peer, address)) SendProbe(state_.outbox, HistoryCheck{peer});
+    if (probes && NeedsCheck(peer, address))
+      state_.outbox.Ask(ReplicaKey{peer}, state_.outbox.NewRequestId(), HistoryCheck());
   }
   const bool is_alone = conflicts_.empty() && state_.peers.addresses().empty();
   check_at_ = is_alone || rests ? Instant::Infinite() : state_.now + state_.timing.HistoryCheck();

@@ -13,7 +13,6 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "raft/control_records.h"
-#include "raft/probes.h"
 
 namespace quorate::raft {
 
@@ -226,11 +225,10 @@ void Membership::StepProbe(Leader& role) {
   }
   if (state_.now < running.probe_resend_at) return;
   running.probe_resend_at = state_.now + state_.timing.Resend();
-  SendProbe(state_.outbox, EndpointCheck{running.probe_id});
+  state_.outbox.Ask(ReplicaKey{kProbePeer}, running.probe_id, EndpointCheck());
 }
 
 void Membership::AnswerProbe(const Message& message) {
-  if (!ProbeIn(message).has_value()) return;  // the driver answers
   auto response =
       state_.Response<ProbeResponse>(state_.config.may_vote ? PeerError::kNone : PeerError::kInvalidRequest);
   response.kraft_version_min = state_.config.kraft_version_min;

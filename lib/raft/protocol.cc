@@ -2,6 +2,7 @@
 
 #include <variant>
 
+#include "base/message_kinds.h"
 #include "base/overloaded.h"
 
 namespace quorate::raft {
@@ -39,7 +40,8 @@ void Protocol::Deliver(const Message& message) {
                         [&](const BeginEpochResponse& body) { leading.On(message, body); },
                         [&](const FetchRequest& body) { leading.On(message, body); },
                         [&](const VoterChangeRequest& body) { membership.On(message, body); },
-                        [&](const ProbeRequest&) { membership.AnswerProbe(message); },
+                        [](const OpaqueBody auto&) {},  // the driver's
+                        [&](const ProbeBody auto&) { membership.AnswerProbe(message); },
                         [&](const ProbeResponse& body) {
                           founding.OnAnswer(message);
                           membership.On(message, body);

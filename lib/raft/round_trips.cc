@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <variant>
 
+#include "base/message_kinds.h"
+
 namespace quorate::raft {
 namespace {
 
@@ -13,8 +15,8 @@ constexpr size_t kTripSamplesMax = 5;
 
 // The responses to the other requests wait for a quorum, or are large.
 bool IsAnsweredAtOnce(const MessageBody& body) {
-  return std::holds_alternative<FetchRequest>(body) || std::holds_alternative<ProbeRequest>(body) ||
-         std::holds_alternative<VoteRequest>(body) || std::holds_alternative<BeginEpochRequest>(body);
+  return std::holds_alternative<FetchRequest>(body) || std::holds_alternative<VoteRequest>(body) ||
+         std::holds_alternative<BeginEpochRequest>(body) || IsProbe(body);
 }
 
 }  // namespace

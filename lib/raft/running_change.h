@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -78,9 +77,6 @@ class CatchUp {
   Offset target_;
   int rounds_ = 0;
 };
-
-// The peer id of an endpoint that is being probed: far below those of bootstrap servers.
-inline constexpr NodeId kProbePeer{std::numeric_limits<int32_t>::min()};
 
 // A call on this node that waits for the end of a change, or, with `peer`, a replica that asked for it.
 struct ChangeAsker {

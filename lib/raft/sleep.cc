@@ -5,8 +5,6 @@
 #include <variant>
 #include <vector>
 
-#include "raft/probes.h"
-
 namespace quorate::raft {
 namespace {
 
@@ -51,8 +49,8 @@ void Sleep::On(const Message& message) {
     }
     return;
   }
-  const std::optional<EpochNotice> notice = ProbeAs<EpochNotice>(message);
-  if (!notice.has_value() || notice->epoch <= state_.epoch) return;
+  const auto* const notice = std::get_if<EpochNotice>(&message.body);
+  if (notice == nullptr || notice->epoch <= state_.epoch) return;
   // The peer has left this epoch (AnnounceEpoch). Its answer to the next request has the new one.
   if (Leader* role = state_.As<Leader>()) {
     if (Progress* replica = VoterOn(message.from.id, *role)) Rouse(state_.now, *role, *replica);
@@ -111,7 +109,7 @@ void Sleep::AnnounceEpoch() {
   for (const ReplicaKey& voter : state_.OtherVoters()) {
     const bool may_sleep = old_leader == state_.config.self.id || old_leader == voter.id;
     if (!may_sleep || voter.id == state_.leader.id() || state_.peers.unreachable().contains(voter.id)) continue;
-    SendProbe(state_.outbox, EpochNotice{voter, state_.epoch});
+    state_.outbox.Ask(voter, state_.outbox.NewRequestId(), EpochNotice{state_.epoch});
   }
 }
 

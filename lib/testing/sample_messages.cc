@@ -5,9 +5,19 @@
 #include <variant>
 #include <vector>
 
+#include "base/message_kinds.h"
 #include "quorate/testing/transport_conformance.h"
 
 namespace quorate::testing {
+
+namespace {
+
+template <typename Body>
+bool HasBody(const Message& message) {
+  return std::holds_alternative<Body>(message.body);
+}
+
+}  // namespace
 
 Message MakeRequest(const TransportIdentity& from, const ReplicaKey& to, uint64_t id) {
   Message m;
@@ -62,16 +72,28 @@ std::vector<Message> SampleMessages(const TransportIdentity& from, const Transpo
                        0xD16E57,
                        0xC4C,
                        Bytes::FromString(std::string(4000, 's'))},
-      ProbeRequest{Epoch(7)},
+      EpochNotice{Epoch(7)},
       ProbeResponse{PeerError::kNone, Epoch(7), leader, 0, 1},
       VoterChangeRequest{Epoch(7),
                          VoterChange{VoterChange::Kind::kUpdate, Voter{successors[0], endpoints, 0, 1}, true}},
-      VoterChangeResponse{PeerError::kVoterChangeRefused, Epoch(7), leader, "voter 3 was removed"}};
+      VoterChangeResponse{PeerError::kVoterChangeRefused, Epoch(7), leader, "voter 3 was removed"},
+      EndpointCheck(),
+      FoundingQuestion(),
+      FounderNotice(),
+      HistoryCheck(),
+      RepairQuestion{Bytes::FromString("question")},
+      RepairAnswer{Bytes::FromString("answer")},
+      SideRequest{SideTopic::kRoll, HistoryId(Uuid(8, 9)), Bytes::FromString("call")},
+      SideResponse{SideTopic::kProgram, HistoryId(), Bytes::FromString("result")},
+      HostBundle{Bytes::FromString("bundle")},
+      HostPulse{Bytes::FromString("pulse")}};
   std::vector<Message> out;
   for (MessageBody& body : bodies) {
     Message m = MakeRequest(from, to.self, 1000 + out.size());
     m.body = std::move(body);
-    if (m.IsResponse()) m.request_incarnation = to.incarnation;
+    if (m.IsResponse() || HasBody<FounderNotice>(m)) m.request_incarnation = to.incarnation;
+    if (HasBody<FoundingQuestion>(m) || HasBody<HistoryCheck>(m)) m.standing = {.bound = HasBody<HistoryCheck>(m)};
+    if (IsSideMessage(m.body) || HasBody<HostBundle>(m) || HasBody<HostPulse>(m)) m.request_id = 0;
     out.push_back(std::move(m));
   }
   // What leaves a default behind: another incarnation, no directory.
@@ -148,14 +170,23 @@ struct BodyComparer {
     return b != nullptr && SameAnswer(a, *b) && a.snapshot == b->snapshot && a.position == b->position &&
            a.total == b->total && a.digest == b->digest && a.data_crc == b->data_crc && a.data.view() == b->data.view();
   }
-  bool operator()(const ProbeRequest& a) const {
-    const auto* b = std::get_if<ProbeRequest>(&other);
-    return b != nullptr && a.repair.view() == b->repair.view() && a.epoch == b->epoch;
+  template <ProbeBody Probe>
+  bool operator()(const Probe& a) const {
+    const auto* b = std::get_if<Probe>(&other);
+    if constexpr (requires { a.epoch; }) return b != nullptr && a.epoch == b->epoch;
+    return b != nullptr;
+  }
+  template <OpaqueBody Opaque>
+  bool operator()(const Opaque& a) const {
+    const auto* b = std::get_if<Opaque>(&other);
+    if (b == nullptr || a.bytes.view() != b->bytes.view()) return false;
+    if constexpr (requires { a.topic; }) return a.topic == b->topic && a.history == b->history;
+    return true;
   }
   bool operator()(const ProbeResponse& a) const {
     const auto* b = std::get_if<ProbeResponse>(&other);
-    return b != nullptr && a.repair.view() == b->repair.view() && SameAnswer(a, *b) &&
-           a.kraft_version_min == b->kraft_version_min && a.kraft_version_max == b->kraft_version_max;
+    return b != nullptr && SameAnswer(a, *b) && a.kraft_version_min == b->kraft_version_min &&
+           a.kraft_version_max == b->kraft_version_max;
   }
   bool operator()(const VoterChangeRequest& a) const {
     const auto* b = std::get_if<VoterChangeRequest>(&other);
@@ -176,7 +207,7 @@ struct BodyComparer {
 
 bool SameMessage(const Message& a, const Message& b) {
   return a.cluster_id == b.cluster_id && a.from == b.from && a.from_incarnation == b.from_incarnation && a.to == b.to &&
-         a.request_incarnation == b.request_incarnation && a.request_id == b.request_id &&
+         a.request_incarnation == b.request_incarnation && a.request_id == b.request_id && a.standing == b.standing &&
          std::visit(BodyComparer{b.body}, a.body);
 }
 

@@ -158,12 +158,11 @@ absl::Status RepairsArrive(TransportHarness* harness) {
   FetchRequest fetch;
   fetch.session = 1;
   fetch.repair = true;
-  ProbeResponse copy;
-  copy.repair = Bytes::FromString(std::string(limits::kBatchBytesMax + 4096, '\xff'));
+  const RepairAnswer copy{Bytes::FromString(std::string(limits::kBatchBytesMax + 4096, '\xff'))};
   QUORATE_EXPECT(arrives(a, b, MakeRequest(a.self, b.self.self, 1), fetch), "FetchRequest::repair is lost");
-  QUORATE_EXPECT(arrives(a, b, MakeRequest(a.self, b.self.self, 2), ProbeRequest{Epoch(), copy.repair.Slice(0, 48)}),
-                 "ProbeRequest::repair is lost");
-  QUORATE_EXPECT(arrives(b, a, MakeResponse(b.self, a.self, 2), copy), "ProbeResponse::repair is lost");
+  QUORATE_EXPECT(arrives(a, b, MakeRequest(a.self, b.self.self, 2), RepairQuestion{copy.bytes.Slice(0, 48)}),
+                 "a RepairQuestion is lost");
+  QUORATE_EXPECT(arrives(b, a, MakeResponse(b.self, a.self, 2), copy), "a large RepairAnswer is lost");
   return absl::OkStatus();
 }
 

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "base/message_kinds.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
@@ -170,10 +171,27 @@ struct FieldChecker {
     }
     return absl::OkStatus();
   }
-  absl::Status operator()(const ProbeRequest& m) const { return CheckEpoch("epoch", m.epoch); }
+  absl::Status operator()(const EndpointCheck&) const {
+    return CheckProbe(!IsForAnotherProcess() && (message.to.id == kProbePeer || !message.standing.has_value()));
+  }
+  absl::Status operator()(const FoundingQuestion&) const { return CheckProbe(AsksAsBound(false)); }
+  absl::Status operator()(const FounderNotice&) const { return CheckProbe(IsForAnotherProcess()); }
+  absl::Status operator()(const HistoryCheck&) const { return CheckProbe(AsksAsBound(true)); }
+  absl::Status operator()(const EpochNotice& m) const { return CheckProbe(m.epoch > Epoch(0)); }
   absl::Status operator()(const ProbeResponse& m) const {
     if (absl::Status s = CheckAnswer(m); !s.ok()) return s;
+    if (absl::Status s = CheckProbe(true); !s.ok()) return s;
     return CheckVersions(m.kraft_version_min, m.kraft_version_max);
+  }
+  absl::Status operator()(const RepairQuestion& m) const { return CheckProbe(m.bytes.size() > 0); }
+  absl::Status operator()(const RepairAnswer&) const { return CheckProbe(true); }
+  absl::Status operator()(const SideRequest&) const { return CheckProbe(message.request_id == 0); }
+  absl::Status operator()(const SideResponse&) const { return CheckProbe(message.request_id == 0); }
+  absl::Status operator()(const HostBundle& m) const {
+    return CheckProbe(message.request_id == 0 && m.bytes.size() > 0);
+  }
+  absl::Status operator()(const HostPulse& m) const {
+    return CheckProbe(message.request_id == 0 && m.bytes.size() > 0);
   }
   absl::Status operator()(const VoterChangeRequest& m) const {
     if (absl::Status s = CheckEpoch("epoch", m.epoch); !s.ok()) return s;
@@ -195,6 +213,20 @@ struct FieldChecker {
   absl::Status operator()(const VoteResponse& m) const { return CheckAnswer(m); }
   absl::Status operator()(const BeginEpochResponse& m) const { return CheckAnswer(m); }
   absl::Status operator()(const EndEpochResponse& m) const { return CheckAnswer(m); }
+
+  // These kinds share two bodies on the wire, and the codec tells them apart by their other fields. One that would
+  // arrive as another kind is refused here, and so also by the networks that need no codec.
+  [[nodiscard]] absl::Status CheckProbe(bool fits_its_kind) const {
+    if (fits_its_kind && message.request_id < kSideRequestId) return absl::OkStatus();
+    return Invalid(absl::StrCat("these aren't the fields of a message of type ", message.TypeName()));
+  }
+  [[nodiscard]] bool IsForAnotherProcess() const { return message.request_incarnation != message.from_incarnation; }
+  [[nodiscard]] bool AsksAsBound(bool bound) const {
+    return !IsForAnotherProcess() && message.to.id != kProbePeer && message.standing.has_value() &&
+           message.standing->bound == bound;
+  }
+
+  const Message& message;
 };
 
 // Letters that can't forge a log line or steer a terminal.
@@ -217,7 +249,18 @@ Refusal CheckAddress(const TransportIdentity& self, const Message& message) {
   return Refusal::kNone;
 }
 
-absl::Status CheckFields(const Message& message) { return std::visit(FieldChecker{}, message.body); }
+absl::Status CheckFields(const Message& message) { return std::visit(FieldChecker{message}, message.body); }
+
+size_t OpaqueBytesIn(const MessageBody& body) {
+  constexpr size_t kSideHeaderBytes = 21;
+  const size_t bytes = std::visit(
+      []<typename Body>(const Body& m) -> size_t {
+        if constexpr (OpaqueBody<Body>) return m.bytes.size();
+        return 0;
+      },
+      body);
+  return IsSideMessage(body) ? kSideHeaderBytes + bytes : bytes;
+}
 
 absl::Status CheckEndpoint(const Endpoint& endpoint) {
   if (endpoint.host.empty()) return Invalid("an endpoint has no host");

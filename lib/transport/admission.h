@@ -9,6 +9,9 @@
 #ifndef QUORATE_LIB_TRANSPORT_ADMISSION_H_
 #define QUORATE_LIB_TRANSPORT_ADMISSION_H_
 
+#include <cstddef>
+#include <cstdint>
+
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "quorate/messages.h"
@@ -30,6 +33,15 @@ Refusal CheckAddress(const TransportIdentity& self, const Message& message);
 
 // Ranges and sizes of all fields. kInvalidArgument names the field, its value and what is allowed.
 absl::Status CheckFields(const Message& message);
+
+// On the wire, these marks in the request id tell the kinds of probe apart (docs/internals/formats/probes.md). A core
+// counts its request ids from 1, and never reaches the first two.
+inline constexpr uint64_t kRepairRequestIdBit = uint64_t{1} << 62;
+inline constexpr uint64_t kSideRequestId = uint64_t{1} << 61;
+inline constexpr uint64_t kHostLinkRequestId = 1;
+
+// What the opaque bytes of a message take on the wire; 0 if it has none.
+size_t OpaqueBytesIn(const MessageBody& body);
 
 // Whether `endpoint` can be shown to people and resolved: lengths, and printable characters only (F-X08).
 absl::Status CheckEndpoint(const Endpoint& endpoint);

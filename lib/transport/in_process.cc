@@ -270,7 +270,7 @@ size_t SizeOf(const Message& message) {
     for (const Batch& batch : fetch->batches) bytes += batch.size();
   }
   if (const auto* snapshot = std::get_if<SnapshotResponse>(&message.body)) bytes += snapshot->data.size();
-  if (const auto* probe = std::get_if<ProbeResponse>(&message.body)) bytes += probe->repair.size();
+  if (message.IsResponse()) bytes += transport::OpaqueBytesIn(message.body);
   return bytes;
 }
 

@@ -9,6 +9,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
+#include "base/little_endian.h"
+#include "base/message_kinds.h"
 #include "quorate/limits.h"
 #include "quorate/messages.h"
 #include "quorate/status.h"
@@ -24,7 +26,7 @@ namespace quorate::transport {
 
 void PutUuid(const Uuid& from, v1::Uuid* to);
 void PutReplicaKey(const ReplicaKey& from, v1::ReplicaKey* to);
-// All but FetchResponse::batches.
+// All but FetchResponse::batches. It marks the request id of a probe, so set that first.
 void PutBody(const MessageBody& from, v1::PeerMessage* to);
 
 // False when a required field is missing or a number can't be represented; the caller drops the message.
@@ -108,6 +110,27 @@ bool GetAnswer(const Proto& from, Response* to) {
   return GetEndpoints(from.leader().endpoints(), &to->leader.endpoints);
 }
 
+template <typename Side>
+std::string EncodeSide(const Side& from) {
+  std::string out;
+  AppendLittleEndian(static_cast<uint8_t>(from.topic), &out);
+  AppendLittleEndian(from.history.value().high(), &out);
+  AppendLittleEndian(from.history.value().low(), &out);
+  AppendLittleEndian(static_cast<uint32_t>(from.bytes.size()), &out);
+  out.append(from.bytes.view().data(), from.bytes.size());
+  return out;
+}
+
+template <typename Side>
+bool DecodeSide(absl::string_view from, Side* to) {
+  ByteReader in(from);
+  to->topic = static_cast<SideTopic>(in.Take<uint8_t>());
+  const auto history_high = in.Take<uint64_t>();
+  to->history = HistoryId(Uuid(history_high, in.Take<uint64_t>()));
+  to->bytes = Bytes::FromString(std::string(in.TakeString<uint32_t>(UINT32_MAX)));
+  return in.ok();
+}
+
 struct BodyWriter {
   v1::PeerMessage* out;
 
@@ -188,18 +211,23 @@ struct BodyWriter {
     to->set_data_crc(m.data_crc);
     to->set_data(m.data.view().data(), m.data.size());
   }
-  void operator()(const ProbeRequest& m) const {
-    v1::ProbeRequest* to = out->mutable_probe_request();
-    to->set_epoch(m.epoch.value());
-    to->set_repair(std::string(m.repair.view()));
+  void operator()(const ProbeBody auto& m) const {
+    Epoch epoch;
+    if constexpr (requires { m.epoch; }) epoch = m.epoch;
+    out->mutable_probe_request()->set_epoch(epoch.value());
   }
   void operator()(const ProbeResponse& m) const {
     v1::ProbeResponse* to = out->mutable_probe_response();
     PutAnswer(m, to);
     to->set_kraft_version_min(m.kraft_version_min);
     to->set_kraft_version_max(m.kraft_version_max);
-    to->set_repair(std::string(m.repair.view()));
   }
+  void operator()(const RepairQuestion& m) const { Ask(kRepairRequestIdBit, std::string(m.bytes.view())); }
+  void operator()(const RepairAnswer& m) const { Answer(kRepairRequestIdBit, std::string(m.bytes.view())); }
+  void operator()(const SideRequest& m) const { Ask(kSideRequestId, EncodeSide(m)); }
+  void operator()(const SideResponse& m) const { Answer(kSideRequestId, EncodeSide(m)); }
+  void operator()(const HostBundle& m) const { Ask(kHostLinkRequestId, std::string(m.bytes.view())); }
+  void operator()(const HostPulse& m) const { Answer(kHostLinkRequestId, std::string(m.bytes.view())); }
   void operator()(const VoterChangeRequest& m) const {
     v1::VoterChangeRequest* to = out->mutable_voter_change_request();
     to->set_epoch(m.epoch.value());
@@ -214,6 +242,17 @@ struct BodyWriter {
     v1::VoterChangeResponse* to = out->mutable_voter_change_response();
     PutAnswer(m, to);
     to->set_message(m.message);
+  }
+
+  void Ask(uint64_t mark, std::string bytes) const {
+    out->set_request_id(out->request_id() | mark);
+    out->mutable_probe_request()->set_epoch(0);
+    out->mutable_probe_request()->set_repair(std::move(bytes));
+  }
+  void Answer(uint64_t mark, std::string bytes) const {
+    out->set_request_id(out->request_id() | mark);
+    (*this)(ProbeResponse());
+    out->mutable_probe_response()->set_repair(std::move(bytes));
   }
 };
 
@@ -326,7 +365,6 @@ bool Get(const v1::SnapshotResponse& from, SnapshotResponse* to) {
 }
 
 bool Get(const v1::ProbeResponse& from, ProbeResponse* to) {
-  to->repair = Bytes::FromString(from.repair());
   return GetAnswer(from, to) && from.has_kraft_version_min() && from.has_kraft_version_max() &&
          GetVersion(from.kraft_version_min(), &to->kraft_version_min) &&
          GetVersion(from.kraft_version_max(), &to->kraft_version_max);
@@ -349,6 +387,39 @@ bool Get(const v1::VoterChangeRequest& from, VoterChangeRequest* to) {
 bool Get(const v1::VoterChangeResponse& from, VoterChangeResponse* to) {
   to->message = from.message();
   return GetAnswer(from, to);
+}
+
+// The core's five requests have no mark. CheckFields sees to it that each is sent with the fields that mean it here.
+MessageBody ProbeThatFits(Epoch epoch, const Message& message) {
+  if (epoch != Epoch(0)) return EpochNotice{epoch};
+  if (message.request_incarnation != message.from_incarnation) return FounderNotice();
+  if (message.to.id == kProbePeer || !message.standing.has_value()) return EndpointCheck();
+  if (message.standing->bound) return HistoryCheck();
+  return FoundingQuestion();
+}
+
+// Gives a probe its type, once all other fields of `to` are decoded (docs/internals/formats/probes.md).
+bool TellProbeApart(const v1::PeerMessage& from, Message* to) {
+  const bool is_response = from.has_probe_response();
+  const std::string& bytes = is_response ? from.probe_response().repair() : from.probe_request().repair();
+  MessageBody& body = to->body;
+  if ((to->request_id & kRepairRequestIdBit) != 0) {
+    to->request_id &= ~kRepairRequestIdBit;
+    (is_response ? body.emplace<RepairAnswer>().bytes : body.emplace<RepairQuestion>().bytes) =
+        Bytes::FromString(bytes);
+    return true;
+  }
+  if (to->request_id == kSideRequestId) {
+    to->request_id = 0;
+    return is_response ? DecodeSide(bytes, &body.emplace<SideResponse>())
+                       : DecodeSide(bytes, &body.emplace<SideRequest>());
+  }
+  if (!bytes.empty()) {
+    (is_response ? body.emplace<HostPulse>().bytes : body.emplace<HostBundle>().bytes) = Bytes::FromString(bytes);
+    return std::exchange(to->request_id, 0) == kHostLinkRequestId;
+  }
+  if (!is_response) body = ProbeThatFits(Epoch(from.probe_request().epoch()), *to);
+  return true;
 }
 
 }  // namespace
@@ -401,8 +472,7 @@ bool GetBody(const v1::PeerMessage& from, MessageBody* to) {
     case v1::PeerMessage::kSnapshotResponse:
       return Get(from.snapshot_response(), &to->emplace<SnapshotResponse>());
     case v1::PeerMessage::kProbeRequest:
-      *to = ProbeRequest{.epoch = Epoch(from.probe_request().epoch()),
-                         .repair = Bytes::FromString(from.probe_request().repair())};
+      *to = EndpointCheck();  // until TellProbeApart
       return from.probe_request().has_epoch();
     case v1::PeerMessage::kProbeResponse:
       return Get(from.probe_response(), &to->emplace<ProbeResponse>());
@@ -542,6 +612,8 @@ absl::StatusOr<Message> DecodeWith(absl::string_view bytes, const StreamEnds& en
   if (in->has_standing()) message.standing = GetStanding(in->standing());
   message.to = ends.local.self;
   if (in->has_to() && !GetReplicaKey(in->to(), &message.to)) return Malformed("an addressee without an id");
+  if ((in->has_probe_request() || in->has_probe_response()) && !TellProbeApart(*in, &message))
+    return Malformed("a probe of no known kind");
   if (*head < bytes.size()) {
     auto* fetch = std::get_if<FetchResponse>(&message.body);
     if (fetch == nullptr) return Malformed("batches beside something else than a FetchResponse");
@@ -625,8 +697,8 @@ absl::Status EncodeMessage(Message message, const StreamEnds& ends, PeerFrame* f
   if (absl::Status s = CheckFields(message); !s.ok()) return s;
   StackArena arena;
   v1::PeerMessage* out = arena.NewMessage();
-  PutBody(message.body, out);
   out->set_request_id(message.request_id);
+  PutBody(message.body, out);
   if (message.request_incarnation != AskersIncarnation(ends.local, ends.remote, message.IsResponse())) {
     PutUuid(message.request_incarnation.value(), out->mutable_request_incarnation());
   }

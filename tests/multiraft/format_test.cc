@@ -37,7 +37,7 @@ TEST_CASE("A bundle keeps its bytes, and any cut or changed one is parsed safely
 
   AppendParcel(PackAddress({"CONTROLLER", "host", 9093}), &bundle);
   const Message message{sender.cluster_id,  sender.self, sender.incarnation, {NodeId(2)},
-                        sender.incarnation, 1,           ProbeRequest()};
+                        sender.incarnation, 1,           EndpointCheck()};
   AppendParcel(PackMessage(message, sender, 9).value(), &bundle);
   const auto count_understood = [](absl::string_view bytes) {
     ByteReader in(bytes);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/message_kinds.h"
 #include "quorate/awaitable.h"
 #include "quorate/status.h"
 #include "quorum/quorum_cluster.h"
@@ -40,7 +41,7 @@ class SideFaults final : public Transport {
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
   void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
   void Send(Message message) override {
-    const bool is_side = raft::KindOfProbe(message) == raft::ProbeKind::kSide;
+    const bool is_side = IsSideMessage(message.body);
     if (is_side && message.IsResponse() && rules_->loses_answers) return;
     if (is_side) rules_->repetitions.emplace_back([this, message] { inner_->Send(message); });
     inner_->Send(std::move(message));

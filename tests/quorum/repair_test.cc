@@ -12,7 +12,6 @@
 #include "quorate/status.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/repair/repair_link.h"
-#include "raft/probes.h"
 #include "storage/layout.h"
 #include "storage/segment_format.h"
 #include "support/catch.h"
@@ -441,7 +440,7 @@ class TransportWithoutRepairs final : public Transport {
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
   void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
   void Send(Message message) override {
-    if (auto* probe = std::get_if<ProbeResponse>(&message.body)) probe->repair = {};
+    if (auto* answer = std::get_if<RepairAnswer>(&message.body)) answer->bytes = {};
     inner_->Send(std::move(message));
   }
   void Stop() override { inner_->Stop(); }
@@ -477,8 +476,7 @@ TEST_CASE("repair: an answer that is cut short, damaged or from another history 
   const RepairResponse sent{.request = {Offset(5), Offset(6)}, .history = HistoryId(Uuid(1, 2)), .batches = {batch}};
   const auto decode = [](const std::string& bytes) {
     Message message;
-    message.request_id = raft::kRepairRequestIdBit;
-    message.body = raft::ProbeResponseWith(Bytes::FromString(bytes));
+    message.body = RepairAnswer{Bytes::FromString(bytes)};
     return RepairResponseIn(message);
   };
   std::string bytes(EncodeRepair(sent).view());

@@ -1,5 +1,8 @@
 // One node whose transport is the test: what happens while it starts, and what peers say that none should.
 
+#include <algorithm>
+#include <optional>
+
 #include "quorate/quorum_node.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/testing/manual_executor.h"
@@ -26,7 +29,7 @@ class EagerTransport final : public Transport {
   void Send(Message message) override { sent_.push_back(std::move(message)); }
   void Stop() override {}
 
-  void Bring(const ReplicaKey& from, MessageBody body) {
+  void Bring(const ReplicaKey& from, MessageBody body, std::optional<Standing> standing = Standing()) {
     Message message;
     message.cluster_id = identity_.cluster_id;
     message.from = from;
@@ -35,7 +38,7 @@ class EagerTransport final : public Transport {
     message.request_incarnation = message.from_incarnation;
     message.request_id = 1;
     message.body = std::move(body);
-    message.standing = Standing();
+    message.standing = standing;
     handler_->OnMessage(std::move(message));
   }
   // `leader` pushes `batches` in the newest fetch session.
@@ -130,6 +133,18 @@ TEST_CASE("a connection that stands before the node has started is known: its br
   one.executor.RunUntilIdle();
   CHECK(one.node->Describe().role == ReplicaRole::kProspective);
   CHECK(one.transport->PreVotes() > 0);
+}
+
+TEST_CASE("a peer that sends no standing is refused, and the problem names the step", "[quorum][node]") {
+  Follower one;
+  one.transport->Bring(one.leader, BeginEpochRequest{Epoch(2), {{"CONTROLLER", "host", 9002}}}, std::nullopt);
+  one.executor.RunUntilIdle();
+  const QuorumDescription now = one.node->Describe();
+  CHECK(now.epoch == Epoch(1));
+  const auto problem = std::ranges::find(now.problems, "peer_too_old", &HealthProblem::kind);
+  REQUIRE(problem != now.problems.end());
+  CHECK_THAT(problem->message,
+             matchers::Contains("node 2 sends no standing") && matchers::Contains("stop all members"));
 }
 
 TEST_CASE("F-N17: a high watermark in the middle of a batch waits for the rest of it", "[quorum][node]") {

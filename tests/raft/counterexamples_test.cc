@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/message_kinds.h"
 #include "raft/scripted_quorum.h"
 #include "support/catch.h"
 
@@ -301,12 +302,11 @@ TEST_CASE("M-43: a late notice or vote request makes no founder of a new disk", 
   // Nothing is committed yet, so all answer the new disk that they are empty.
   quorum.Wipe(2);
   quorum.stopped_clocks = {1, 3};
-  quorum.withholds = [](const Message& m) { return !Carries<ProbeRequest>(m) && !Carries<ProbeResponse>(m); };
+  quorum.withholds = [](const Message& m) { return !IsProbe(m.body) && !Carries<ProbeResponse>(m); };
   quorum.Run({1, 2, 3}, absl::Milliseconds(200));
   quorum.withholds = nullptr;
   for (const Message& old : founding) {
-    if (old.to.id == NodeId(2) && (is_notice ? Carries<ProbeRequest>(old) : IsOfRealVote<VoteRequest>(old)))
-      quorum.Deliver(old);
+    if (old.to.id == NodeId(2) && (is_notice ? IsProbe(old.body) : IsOfRealVote<VoteRequest>(old))) quorum.Deliver(old);
   }
   quorum.Run({1, 2});
   CHECK_FALSE(quorum.Write(1, {1, 2}, "r"));

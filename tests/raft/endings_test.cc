@@ -49,7 +49,7 @@ TEST_CASE("a replica that asks to be let in, and never catches up, doesn't keep 
 
   // It asks again. What a person asks for goes first, and only that is not given up for another.
   REQUIRE(c.RunUntil([&] { return c.core(leader).voter_change().has_value(); }, Seconds(15)));
-  c.filter = [](const Message& m) { return !std::holds_alternative<ProbeRequest>(m.body); };
+  c.filter = [](const Message& m) { return !std::holds_alternative<EndpointCheck>(m.body); };
   c.Start(5);
   const uint64_t asked = c.Change(leader, c.AddOf(5));
   c.RunFor(Milliseconds(50));

@@ -207,7 +207,7 @@ TEST_CASE("the deadline ends the waiting: before the record nothing happens, beh
 TEST_CASE("a leader that loses its place answers each asker once, with what it can know") {
   Grown c(Options(3, 1));
   const int leader = c.Leader();
-  c.filter = [](const Message& m) { return !std::holds_alternative<ProbeRequest>(m.body); };
+  c.filter = [](const Message& m) { return !std::holds_alternative<EndpointCheck>(m.body); };
   const uint64_t early = c.Change(leader, c.AddOf(4));
   const uint64_t joined = c.Change(leader, c.AddOf(4));
   c.Do(leader, [](Core& core, Instant now) { core.Resign(now, false); });
@@ -259,7 +259,7 @@ TEST_CASE("only a replica itself may ask by message, and not for another") {
 TEST_CASE("the askers of one change are bounded") {
   Grown c(Options(3, 1));
   const int leader = c.Leader();
-  c.filter = [](const Message& m) { return !std::holds_alternative<ProbeRequest>(m.body); };
+  c.filter = [](const Message& m) { return !std::holds_alternative<EndpointCheck>(m.body); };
   std::vector<uint64_t> ids;
   for (size_t i = 0; i <= RunningChange::kAskersMax; ++i) ids.push_back(c.Change(leader, c.AddOf(4)));
   CHECK(ReasonOf(*c.ChangeResult(ids.back())) == Reason::kOverloaded);

@@ -3,19 +3,11 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/message_kinds.h"
 #include "raft/control_records.h"
 #include "raft/voter_set.h"
 
 namespace quorate::raft {
-namespace {
-
-template <typename Body>
-Epoch EpochOf(const Body& body) {
-  if constexpr (requires { body.epoch; }) return body.epoch;
-  return Epoch();
-}
-
-}  // namespace
 
 void Referee::Blame(const std::string& invariant, absl::string_view what) {
   const std::string line = absl::StrCat(stamp_ ? stamp_() : "", invariant, ": ", what);
@@ -113,7 +105,7 @@ void Referee::CheckDisk(const DrivenCore& node) {
 // ---- Messages ---------------------------------------------------------------------------------------------
 
 void Referee::OnSend(const DrivenCore& node, const Message& message) {
-  const Epoch epoch = std::visit([](const auto& body) { return EpochOf(body); }, message.body);
+  const Epoch epoch = EpochOfMessage(message);
   const Epoch stored = node.disk.election.has_value() ? node.disk.election->epoch : Epoch();
   if (epoch > stored) {
     Blame("I-03", absl::StrCat("node ", node.id, " sends a message in epoch ", epoch.value(),

@@ -25,7 +25,7 @@ OneCore BoundReplica(TestedProtocol protocol) {
 std::string ConflictAfterProbe(TestedProtocol protocol, HistoryOrigin peers_origin) {
   OneCore replica = BoundReplica(protocol);
   Xoshiro random(2);
-  Message probe = replica.From(2, ProbeRequest{});
+  Message probe = replica.From(2, HistoryCheck());
   probe.standing = {.history = DrawHistoryId(peers_origin, &random), .bound = true, .has_data = true};
   replica.Receive(probe);
   return replica.core->history().conflict;
@@ -57,7 +57,7 @@ TEST_CASE("Only a single quorum's messages name its commands", "[raft]") {
   SECTION("most disks are lost") {
     OneCore replica = BoundReplica(protocol);
     for (const int id : {2, 3}) {
-      Message probe = replica.From(id, ProbeRequest{});
+      Message probe = replica.From(id, FoundingQuestion());
       probe.standing = {.blank = true};
       replica.Receive(probe);
     }

@@ -4,7 +4,7 @@
 #include <string>
 #include <variant>
 
-#include "raft/running_change.h"
+#include "base/message_kinds.h"
 #include "support/catch.h"
 
 namespace quorate::raft {
@@ -18,7 +18,7 @@ TestedProtocol ProtocolUnderTest() {
 }
 
 bool IsBackgroundProbe(const Message& message) {
-  return std::holds_alternative<ProbeRequest>(message.body) && message.to.id != kProbePeer;
+  return IsProbe(message.body) && !std::holds_alternative<EndpointCheck>(message.body);
 }
 
 }  // namespace quorate::raft

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "base/message_kinds.h"
 #include "base/overloaded.h"
 #include "quorate/status.h"
 #include "raft/control_records.h"
@@ -42,9 +43,9 @@ std::string RecordText(absl::string_view bytes) {
 
 const std::vector<std::string>& Words::Types() {
   static const auto* const kTypes = new std::vector<std::string>{
-      "PreVote",  "PreVoteAnswer",  "Vote",  "VoteAnswer",  "BeginEpoch",  "BeginEpochAnswer",
-      "EndEpoch", "EndEpochAnswer", "Fetch", "Push",        "Read",        "ReadAnswer",
-      "Snapshot", "SnapshotAnswer", "Probe", "ProbeAnswer", "VoterChange", "VoterChangeAnswer"};
+      "PreVote",  "PreVoteAnswer",  "Vote",          "VoteAnswer",  "BeginEpoch",  "BeginEpochAnswer",
+      "EndEpoch", "EndEpochAnswer", "Fetch",         "Push",        "Read",        "ReadAnswer",
+      "Snapshot", "SnapshotAnswer", "EndpointCheck", "ProbeAnswer", "VoterChange", "VoterChangeAnswer"};
   return *kTypes;
 }
 
@@ -110,7 +111,7 @@ std::string Words::BodyOf(const Message& m) {
             if (b.error != PeerError::kNone) return out;
             return absl::StrCat(out, " bytes ", b.position, "..", b.position + b.data.size(), " of ", b.total);
           },
-          [](const ProbeRequest&) { return std::string(); },
+          [](const ProbeBody auto&) { return std::string(); }, [](const OpaqueBody auto&) { return std::string(); },
           [&](const ProbeResponse& b) { return absl::StrCat(" ", E(b.epoch), Common(m, b.error, b.leader)); },
           [](const VoterChangeRequest& b) { return absl::StrCat(" ", E(b.epoch), " ", Of(b.change)); },
           [&](const VoterChangeResponse& b) { return absl::StrCat(" ", E(b.epoch), Common(m, b.error, b.leader)); }},

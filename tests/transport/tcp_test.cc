@@ -645,10 +645,8 @@ TEST_CASE("M-60: both ends of a TCP connection report the parts of a large messa
     CHECK(bytes > 0);
     CHECK(bytes < large.size() + 1024);
   };
-  check_parts(asker, server, ProbeRequest{.epoch = Epoch(), .repair = large});
-  ProbeResponse response;
-  response.repair = large;
-  check_parts(server, asker, response);
+  check_parts(asker, server, RepairQuestion{large});
+  check_parts(server, asker, RepairAnswer{large});
 }
 
 }  // namespace

@@ -4,7 +4,6 @@
 
 #include "multiraft/log/log_entries.h"
 #include "quorate/limits.h"
-#include "raft/probes.h"
 #include "transport/admission.h"
 
 namespace quorate::multiraft {
@@ -40,13 +39,13 @@ Message WrapBundle(const TransportIdentity& from, NodeId to, std::string bundle)
           .from_incarnation = from.incarnation,
           .to = {to},
           .request_incarnation = from.incarnation,
-          .request_id = raft::kHostLinkRequestId,
-          .body = raft::ProbeRequestWith(Bytes::FromString(std::move(bundle)))};
+          .body = HostBundle{Bytes::FromString(std::move(bundle))}};
 }
 
 std::optional<Bundle> BundleIn(const Message& message) {
-  if (raft::KindOfProbe(message) != raft::ProbeKind::kBundle) return std::nullopt;
-  const absl::string_view bytes = raft::BytesOfProbe(message);
+  const auto* const body = std::get_if<HostBundle>(&message.body);
+  if (body == nullptr) return std::nullopt;
+  const absl::string_view bytes = body->bytes.view();
   ByteReader in(bytes);
   const std::optional<BundleHeader> header = TakeBundleHeader(&in);
   if (!header.has_value()) return std::nullopt;

@@ -74,7 +74,6 @@ struct Bundle {
   absl::string_view envelopes;
 };
 
-// A Transport carries a bundle in the opaque field of a probe, because the kinds of messages are fixed.
 Message WrapBundle(const TransportIdentity& from, NodeId to, std::string bundle);
 std::optional<Bundle> BundleIn(const Message& message);
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/little_endian.h"
-#include "raft/probes.h"
 
 namespace quorate::multiraft {
 namespace {
@@ -38,14 +37,14 @@ Message WrapPulse(const TransportIdentity& from, NodeId to, IncarnationId proces
           .from_incarnation = from.incarnation,
           .to = {to},
           .request_incarnation = process,
-          .request_id = raft::kHostLinkRequestId,
-          .body = raft::ProbeResponseWith(Bytes::FromString(std::move(bytes)))};
+          .body = HostPulse{Bytes::FromString(std::move(bytes))}};
 }
 
 // A later release may append fields.
 std::optional<Pulse> PulseIn(const Message& message) {
-  if (raft::KindOfProbe(message) != raft::ProbeKind::kPulse) return std::nullopt;
-  ByteReader in(raft::BytesOfProbe(message));
+  const auto* const body = std::get_if<HostPulse>(&message.body);
+  if (body == nullptr) return std::nullopt;
+  ByteReader in(body->bytes.view());
   if (in.Take<uint8_t>() != kPulseVersion) return std::nullopt;
   Pulse pulse{.number = in.Take<uint64_t>()};
   pulse.received = in.Take<uint64_t>();

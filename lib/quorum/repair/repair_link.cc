@@ -9,7 +9,6 @@
 #include "quorate/limits.h"
 #include "quorum/snapshot_file.h"
 #include "raft/epoch_gaps.h"
-#include "raft/probes.h"
 #include "raft/quorum_notes.h"
 
 namespace quorate::quorum {
@@ -91,13 +90,14 @@ Bytes EncodeRepair(const RepairResponse& response) {
 }
 
 std::optional<RepairRequest> RepairRequestIn(const Message& message) {
-  if (raft::KindOfProbe(message) != raft::ProbeKind::kRepair || message.IsResponse()) return std::nullopt;
-  return ParseRepairRequest(raft::BytesOfProbe(message));
+  const auto* const question = std::get_if<RepairQuestion>(&message.body);
+  return question == nullptr ? std::nullopt : ParseRepairRequest(question->bytes.view());
 }
 
 std::optional<RepairResponse> RepairResponseIn(const Message& message) {
-  if (raft::KindOfProbe(message) != raft::ProbeKind::kRepair || !message.IsResponse()) return std::nullopt;
-  ByteReader in(raft::BytesOfProbe(message));
+  const auto* const answer = std::get_if<RepairAnswer>(&message.body);
+  if (answer == nullptr) return std::nullopt;
+  ByteReader in(answer->bytes.view());
   const std::optional<RepairRequest> request = ParseRepairRequest(TakeBlob(&in).view());
   if (!request.has_value()) return std::nullopt;
   RepairResponse response{.request = *request};
@@ -142,13 +142,13 @@ absl::Status RepairLink::Start(const TransportIdentity& identity) {
 }
 
 void RepairLink::Ask(NodeId peer, const RepairRequest& request) {
-  Send(ReplicaKey{peer}, identity_->incarnation, raft::kRepairRequestIdBit | static_cast<uint32_t>(peer.value()),
-       raft::ProbeRequestWith(EncodeRepair(request)));
+  Send(ReplicaKey{peer}, identity_->incarnation, static_cast<uint32_t>(peer.value()),
+       RepairQuestion{EncodeRepair(request)});
 }
 
 void RepairLink::Answer(const Message& asked, RepairResponse response) {
   std::erase_if(response.batches, [&](const Batch& batch) { return batch.end_offset() > response.request.until; });
-  Send(asked.from, asked.request_incarnation, asked.request_id, raft::ProbeResponseWith(EncodeRepair(response)));
+  Send(asked.from, asked.request_incarnation, asked.request_id, RepairAnswer{EncodeRepair(response)});
 }
 
 void RepairLink::Send(const ReplicaKey& to, IncarnationId asker, uint64_t request_id, MessageBody body) {
@@ -162,7 +162,8 @@ void RepairLink::Send(const ReplicaKey& to, IncarnationId asker, uint64_t reques
 }
 
 void RepairLink::OnMessage(Message message) {
-  if (raft::KindOfProbe(message) != raft::ProbeKind::kRepair) return others_->OnMessage(std::move(message));
+  if (!std::holds_alternative<RepairQuestion>(message.body) && !std::holds_alternative<RepairAnswer>(message.body))
+    return others_->OnMessage(std::move(message));
   if (message.cluster_id != identity_->cluster_id || message.from.id == identity_->self.id) return;
   if (message.from.id < NodeId(0) || message.from.directory.is_zero()) return;
   if (!message.IsResponse() || message.request_incarnation == identity_->incarnation) on_repair_(std::move(message));

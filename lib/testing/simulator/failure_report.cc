@@ -147,7 +147,8 @@ std::string MessageText(Instant when, const Message& message) {
                                   message.TypeName());
   std::visit(
       [&](const auto& body) {
-        absl::StrAppend(&text, " epoch=", body.epoch.value());
+        if constexpr (requires { body.epoch; }) absl::StrAppend(&text, " epoch=", body.epoch.value());
+        if constexpr (requires { body.topic; }) absl::StrAppend(&text, " topic=", static_cast<int>(body.topic));
         if constexpr (requires { body.error; }) {
           if (body.error != PeerError::kNone) absl::StrAppend(&text, " error=", static_cast<int>(body.error));
         }

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/message_kinds.h"
 #include "raft/control_records.h"
 #include "testing/simulator/message_digest.h"
 
@@ -216,7 +217,7 @@ void ElectionChecks::CheckNamedLeader(const Replica& replica, const Message& mes
 void ElectionChecks::Sends(int node, const Message& message) {
   Replica& replica = evidence_.At(node);
   if (!replica.alive) return;
-  const Epoch epoch = EpochOf(message);
+  const Epoch epoch = EpochOfMessage(message);
   if (epoch > (replica.persisted.has_value() ? replica.persisted->epoch : Epoch(0))) {
     evidence_.Fail("I-03", absl::StrCat("node ", node, " sends a message in epoch ", epoch.value(), " (",
                                         message.TypeName(), ") before it has stored that epoch"));

@@ -1,5 +1,6 @@
 #include "testing/simulator/message_digest.h"
 
+#include "base/message_kinds.h"
 #include "base/overloaded.h"
 #include "testing/simulator/scheduler.h"
 
@@ -70,10 +71,16 @@ void MixBody(const MessageBody& body, Digest* out) {
             *out << m.error << m.epoch << m.leader << m.snapshot << m.position << m.total << m.digest << m.data_crc
                  << BytesDigest(m.data.view());
           },
-          [&](const ProbeRequest& m) { *out << m.epoch << BytesDigest(m.repair.view()); },
+          [&](const ProbeBody auto& m) {
+            if constexpr (requires { m.epoch; }) *out << m.epoch;
+          },
+          [&](const OpaqueBody auto& m) {
+            if constexpr (requires { m.topic; }) *out << static_cast<uint64_t>(m.topic) << m.history.value();
+            *out << BytesDigest(m.bytes.view());
+          },
           [&](const ProbeResponse& m) {
             *out << m.error << m.epoch << m.leader << static_cast<uint64_t>(m.kraft_version_min)
-                 << static_cast<uint64_t>(m.kraft_version_max) << BytesDigest(m.repair.view());
+                 << static_cast<uint64_t>(m.kraft_version_max);
           },
           [&](const VoterChangeRequest& m) {
             *out << m.epoch << static_cast<uint64_t>(m.change.kind) << m.change.voter.key
@@ -109,10 +116,6 @@ uint64_t MessageDigest(const Message& message) {
          << message.request_incarnation.value() << message.request_id << message.body.index();
   MixBody(message.body, &digest);
   return digest.value();
-}
-
-Epoch EpochOf(const Message& message) {
-  return std::visit([](const auto& body) { return body.epoch; }, message.body);
 }
 
 }  // namespace quorate::testing::simulator

@@ -16,8 +16,6 @@ uint64_t MessageDigest(const Message& message);
 // Of any bytes. Not a checksum for disks: only for comparing within one build of the library.
 uint64_t BytesDigest(absl::string_view bytes, uint64_t seed = 0);
 
-Epoch EpochOf(const Message& message);
-
 }  // namespace quorate::testing::simulator
 
 #endif  // QUORATE_TESTING_SIMULATOR_MESSAGE_DIGEST_H_

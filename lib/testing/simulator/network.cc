@@ -71,6 +71,16 @@ bool TamperWithBatches(FetchResponse* fetch, Random* random) {
   }
 }
 
+// Returns false if the message names no epoch.
+bool SpoilEpoch(MessageBody* body) {
+  return std::visit(
+      [](auto& m) {
+        if constexpr (requires { m.epoch; }) m.epoch = Epoch(-7);
+        return requires { m.epoch; };
+      },
+      *body);
+}
+
 }  // namespace
 
 std::optional<Message> Tamper(Message message, Random* random) {
@@ -93,8 +103,7 @@ std::optional<Message> Tamper(Message message, Random* random) {
       message.from = message.to;
       return message;
     case 4:
-      std::visit([](auto& body) { body.epoch = Epoch(-7); }, message.body);
-      return message;
+      return SpoilEpoch(&message.body) ? std::make_optional(std::move(message)) : std::nullopt;
     default:
       return std::nullopt;
   }
@@ -118,8 +127,8 @@ size_t WireBytesOf(const Message& message) {
     for (const Batch& batch : push->batches) bytes += batch.size();
   } else if (const auto* piece = std::get_if<SnapshotResponse>(&message.body)) {
     bytes += piece->data.size();
-  } else if (const auto* probe = std::get_if<ProbeResponse>(&message.body)) {
-    bytes += probe->repair.size();
+  } else if (message.IsResponse()) {
+    bytes += transport::OpaqueBytesIn(message.body);
   }
   return bytes;
 }
@@ -353,8 +362,7 @@ Instant SimNetwork::Enqueue(int from, int to, const Message& message) {
   };
   const PeerMessagePart part{message.from.id, message.from_incarnation, message.IsResponse(), kPacketBytes};
   size_t left = WireBytesOf(message);
-  const auto* const bundle = std::get_if<ProbeRequest>(&message.body);
-  if (bundle != nullptr && way.bytes_per_second > 0) left += bundle->repair.size();
+  if (!message.IsResponse() && way.bytes_per_second > 0) left += transport::OpaqueBytesIn(message.body);
   for (; left > kPacketBytes; left -= kPacketBytes) {
     scheduler_->At(carry(kPacketBytes), EventKind::kMessage, to,
                    [this, from, to, part] { DeliverPart(from, to, part); });
