@@ -23,7 +23,7 @@ void MemberTrace::Add(const std::string& line, bool flush) {
   kept_.clear();
 }
 
-void RoleObserver::OnStep(const raft::Core& core, const raft::Effects&) {
+void RoleObserver::OnStep(const raft::EngineCore& core, const raft::Effects&) {
   if (core.role() == role_ && core.epoch() == epoch_) return;
   role_ = core.role();
   epoch_ = core.epoch();

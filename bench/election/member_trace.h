@@ -19,8 +19,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "quorate/raft/observer.h"
 #include "quorate/types.h"
+#include "raft/observer.h"
 
 namespace quorate::bench {
 
@@ -58,7 +58,7 @@ class MemberTrace {
 class RoleObserver final : public raft::Observer {
  public:
   explicit RoleObserver(MemberTrace* trace) : trace_(trace) {}
-  void OnStep(const raft::Core& core, const raft::Effects& effects) override;
+  void OnStep(const raft::EngineCore& core, const raft::Effects& effects) override;
 
  private:
   MemberTrace* const trace_;

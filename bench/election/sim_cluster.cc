@@ -22,7 +22,7 @@ SimCluster::SimCluster(const SimOptions& options) : options_(options), random_(o
 void SimCluster::Start(NodeId id) {
   Replica& replica = At(id);
   ++replica.life;
-  raft::CoreConfig config;
+  raft::EngineConfig config;
   config.cluster_id = cluster_id_;
   config.self = replica.key;
   config.incarnation = IncarnationId(Uuid(random_.Next(), random_.Next()));
@@ -36,7 +36,7 @@ void SimCluster::Start(NodeId id) {
     if (absl::Status visited = recovery.Visit(batch); !visited.ok()) fault_ = visited;
     bounds.end = {batch.epoch(), batch.end_offset()};
   }
-  replica.core = raft::Core::Make(std::move(config), recovery.Finish(bounds, replica.election), &random_);
+  replica.core = raft::EngineCore::Make(std::move(config), recovery.Finish(bounds, replica.election), &random_);
   replica.role = ReplicaRole::kUnattached;
   replica.tick_at = Instant::Infinite();
   replica.paused_until = now_;

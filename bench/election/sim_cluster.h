@@ -20,7 +20,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/xoshiro.h"
-#include "quorate/raft/core.h"
+#include "raft/engine_core.h"
 #include "sim_world.h"
 
 namespace quorate::bench {
@@ -58,7 +58,7 @@ class SimCluster {
   // All that run know the leader of one epoch above `epoch`.
   [[nodiscard]] bool AllKnowALeaderAfter(Epoch epoch) const;
   // Null while it is down.
-  [[nodiscard]] const raft::Core* core(NodeId id) const { return At(id).core.get(); }
+  [[nodiscard]] const raft::EngineCore* core(NodeId id) const { return At(id).core.get(); }
   [[nodiscard]] int voters() const { return static_cast<int>(replicas_.size()); }
   [[nodiscard]] Instant now() const { return now_; }
   // When the first message of the newest leader reached somebody.
@@ -79,7 +79,7 @@ class SimCluster {
   // Its core while it lives, and what its disk holds.
   struct Replica {
     ReplicaKey key;
-    std::unique_ptr<raft::Core> core;
+    std::unique_ptr<raft::EngineCore> core;
     uint64_t life = 0;  // counts starts: events of an earlier one are dropped
     std::vector<Batch> disk;
     std::optional<ElectionState> election;

@@ -21,13 +21,13 @@ CoreTrio::CoreTrio() {
     voters.push_back({member.key, {{"CONTROLLER", "host", static_cast<uint16_t>(9001 + i)}}, 0, 1});
   }
   for (Member& member : members_) {
-    raft::CoreConfig config;
+    raft::EngineConfig config;
     config.cluster_id = kCluster;
     config.self = member.key;
     config.incarnation = member.incarnation;
     config.initial_voters = voters;
     config.tail_cache_bytes = 1u << 20;
-    member.core = raft::Core::Make(std::move(config), raft::RecoveredState(), &random_);
+    member.core = raft::EngineCore::Make(std::move(config), raft::RecoveredState(), &random_);
   }
 }
 
@@ -103,7 +103,7 @@ Message CoreTrio::Between(int from, int to, MessageBody body) const {
 }
 
 void CoreTrio::Do(size_t member) {
-  raft::Core& core = *members_[member].core;
+  raft::EngineCore& core = *members_[member].core;
   while (true) {
     raft::Effects effects = core.TakeEffects();
     if (effects.halt.has_value()) failure_ = *effects.halt;

@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "base/xoshiro.h"
-#include "quorate/raft/core.h"
+#include "raft/engine_core.h"
 
 namespace quorate::bench {
 
@@ -27,8 +27,8 @@ class CoreTrio {
   // Appends `records` as one batch at the leader, and goes on until nothing is left to do on any core.
   absl::Status Commit(absl::Span<const absl::string_view> records);
 
-  raft::Core& leader() { return *members_[static_cast<size_t>(leader_)].core; }
-  raft::Core& follower() { return *members_[static_cast<size_t>((leader_ + 1) % kCores)].core; }
+  raft::EngineCore& leader() { return *members_[static_cast<size_t>(leader_)].core; }
+  raft::EngineCore& follower() { return *members_[static_cast<size_t>((leader_ + 1) % kCores)].core; }
   // A message of that follower to the leader.
   [[nodiscard]] Message FromFollower(MessageBody body) const {
     return Between(follower_index(), leader_, std::move(body));
@@ -39,7 +39,7 @@ class CoreTrio {
   struct Member {
     ReplicaKey key;
     IncarnationId incarnation;
-    std::unique_ptr<raft::Core> core;
+    std::unique_ptr<raft::EngineCore> core;
   };
 
   CoreTrio();

@@ -118,7 +118,7 @@ struct NodeDependencies {
   std::unique_ptr<DataDirectory> directory = {};  // null: options.metadata_dir(), opened through `files`
   // Runs at most once, if the node halts itself, with the cause. On any thread.
   absl::AnyInvocable<void(absl::Status)&&> on_fault = {};
-  // Sees every step of the core (quorate/raft/observer.h). For the simulator; null otherwise.
+  // For quorate's own simulators and benchmarks; leave it null.
   raft::Observer* observer = nullptr;
   node::ApiHook* faults = nullptr;  // for TestCluster; null otherwise
   // Gets this broker's partitions of the application's own topics. Null: the controller places none here.

@@ -122,7 +122,7 @@ struct QuorumDependencies {
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
   // Runs once if the node halts itself, with the cause. On any thread.
   absl::AnyInvocable<void(absl::Status)> on_fault = {};
-  // Sees every step of the core (quorate/raft/observer.h). For the simulator and for benchmarks; null otherwise.
+  // For quorate's own simulators and benchmarks; leave it null.
   raft::Observer* observer = nullptr;
   // Instead of `state_machine`. It needs `snapshots` and `checkpoint_directory`.
   DiskStateMachine* disk_state_machine = nullptr;

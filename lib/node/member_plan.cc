@@ -21,14 +21,14 @@
 #include "node/open_node.h"
 #include "quorate/cluster_name.h"
 #include "quorate/quorum_member.h"
-#include "quorate/raft/core.h"
 #include "quorate/status.h"
 #include "quorum/guarded.h"
+#include "raft/engine_core.h"
 
 namespace quorate::node {
 namespace {
 
-static_assert(metadata::kWorkerIdMin == raft::CoreConfig::kDisklessIdMin);
+static_assert(metadata::kWorkerIdMin == raft::EngineConfig::kDisklessIdMin);
 
 const Endpoint* AddressInMembers(const std::vector<Voter>& members, NodeId id) {
   const auto own = std::ranges::find(members, ReplicaKey{id}, &Voter::key);

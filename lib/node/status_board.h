@@ -15,7 +15,7 @@
 #include "absl/time/time.h"
 #include "base/cluster_identity.h"
 #include "quorate/node.h"
-#include "quorate/raft/core.h"
+#include "raft/engine_core.h"
 
 namespace quorate::node {
 

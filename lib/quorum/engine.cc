@@ -10,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "base/threads.h"
-#include "quorate/raft/observer.h"
 #include "quorum/apply/commit_feed.h"
 #include "quorum/disk/directory_watch.h"
 #include "quorum/engine_context.h"
@@ -21,6 +20,7 @@
 #include "quorum/recover.h"
 #include "quorum/recovery/new_quorum.h"
 #include "quorum/repair/covered_damage.h"
+#include "raft/observer.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
@@ -43,8 +43,8 @@ Engine::~Engine() {
   context_.timer.reset();  // joins: what it still runs uses the strand
 }
 
-raft::CoreConfig Engine::MakeCoreConfig() {
-  raft::CoreConfig config;
+raft::EngineConfig Engine::MakeCoreConfig() {
+  raft::EngineConfig config;
   config.cluster_id = context_.options.cluster_id;
   config.self = context_.options.self;
   // Names this life of the process: two draws, so never zero by any sane chance.
@@ -128,7 +128,7 @@ void Engine::OnRepairMessage(Message message) {
   });
 }
 
-TransportIdentity Engine::IdentityOf(const raft::CoreConfig& config) {
+TransportIdentity Engine::IdentityOf(const raft::EngineConfig& config) {
   return {config.cluster_id, config.self, config.incarnation, peers_.versions().own(), context_.options.host_version};
 }
 
@@ -219,7 +219,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
     return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was shut down while it started");
   }
   if (!context_.fault.ok()) return context_.fault;
-  raft::CoreConfig config = MakeCoreConfig();
+  raft::EngineConfig config = MakeCoreConfig();
   ChooseOwnEndpoints(context_.owner, recovered, &config);
   if (has_heard_of_history_ && recovered.log.end.end == Offset(0)) {
     ElectionState election = recovered.election.value_or(ElectionState());
@@ -228,7 +228,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   }
   const TransportIdentity identity = IdentityOf(config);
   const std::optional<raft::RecoveredState::Snapshot> snapshot = recovered.snapshot;
-  context_.core = raft::Core::Make(std::move(config), std::move(recovered), context_.dependencies.random);
+  context_.core = raft::EngineCore::Make(std::move(config), std::move(recovered), context_.dependencies.random);
   if (absl::Status known = level_gate_.ReadLog(); !known.ok()) {
     context_.core.reset();
     return known;
@@ -458,7 +458,7 @@ void Engine::Flush() {
 }
 
 void Engine::ReportToHost() {
-  raft::Core& core = *context_.core;
+  raft::EngineCore& core = *context_.core;
   // The page cache serves followers that lag. So the tail keeps only what the state machine still needs.
   const size_t tail =
       core.TrimTail(context_.tenancy->is_short_of_memory() ? core.high_watermark() : feed_.handed_out());

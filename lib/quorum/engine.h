@@ -113,7 +113,7 @@ class Engine final {
 
   // Before Start: the quorum exists, so an empty replica must not found one.
   void HearOfHistory() { has_heard_of_history_ = true; }
-  // Before Start: see CoreConfig::observers_keep_data.
+  // Before Start: see EngineConfig::observers_keep_data.
   void HeedObservers() { observers_keep_data_ = true; }
 
   // Before Start: the owner decides the remedies of the problems.
@@ -195,9 +195,9 @@ class Engine final {
   absl::Status Resume(const RecoveredStores& stores);            // likewise
   [[nodiscard]] absl::Status CheckFoundsAlone(const raft::RecoveredState& state) const;
   void OnRepairMessage(Message message);  // [any]
-  TransportIdentity IdentityOf(const raft::CoreConfig& config);
+  TransportIdentity IdentityOf(const raft::EngineConfig& config);
   absl::Status StartCore(raft::RecoveredState recovered);
-  raft::CoreConfig MakeCoreConfig();
+  raft::EngineConfig MakeCoreConfig();
   [[nodiscard]] uint8_t PriorityInForce() const {
     return drained_ || bars_.any_holds() || context_.is_unsound() ? kPriorityNever : priority_;
   }

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/metrics_builder.h"
-#include "quorate/raft/observer.h"
 #include "quorum/state_on_disk/database.h"
+#include "raft/observer.h"
 
 namespace quorate::quorum {
 

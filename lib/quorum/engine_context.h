@@ -25,7 +25,6 @@
 #include "base/problem_kinds.h"
 #include "base/problem_list.h"
 #include "quorate/quorum_node.h"
-#include "quorate/raft/core.h"
 #include "quorate/status.h"
 #include "quorum/disk/disk_room.h"
 #include "quorum/membership/members.h"
@@ -37,6 +36,7 @@
 #include "quorum/strand.h"
 #include "quorum/tenancy/host_turns.h"
 #include "quorum/tenancy/tenancy.h"
+#include "raft/engine_core.h"
 
 namespace quorate::quorum {
 
@@ -191,7 +191,7 @@ struct EngineContext {
   absl::AnyInvocable<void(absl::Status)> halt;  // stops this node for good
   std::unique_ptr<Executor> timer;              // runs timers and the fault callback; takes over a busy strand
   Strand strand;
-  std::unique_ptr<raft::Core> core;             // null before Start
+  std::unique_ptr<raft::EngineCore> core;       // null before Start
   std::unique_ptr<SnapshotWorker> snapshots;    // null without a snapshot store
   std::unique_ptr<SnapshotWorker> checkpoints;  // for CheckpointOffer; null without a DiskStateMachine
   StartingState starting_state;

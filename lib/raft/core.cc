@@ -24,6 +24,7 @@
 #include "base/voter_check.h"
 #include "quorate/status.h"
 #include "raft/core_state.h"
+#include "raft/engine_core.h"
 #include "raft/epoch_gaps.h"
 #include "raft/protocol.h"
 #include "raft/roles.h"
@@ -34,9 +35,9 @@ namespace quorate::raft {
 // The façade of the core: events come in, due timers run first, the parts of the protocol (protocol.h) handle them, and
 // effects go out.
 
-class CoreImpl final : public Core {
+class CoreImpl final : public EngineCore {
  public:
-  CoreImpl(CoreConfig config, RecoveredState recovered, Random* random);
+  CoreImpl(EngineConfig config, RecoveredState recovered, Random* random);
 
   void Start(Instant now) override;
   void Tick(Instant now) override;
@@ -146,7 +147,7 @@ class CoreImpl final : public Core {
   // A lagging host takes back a part of each heartbeat's time, which is less than this.
   static constexpr absl::Duration kStandstillMax = absl::Milliseconds(250);
 
-  // The core's own time lags the driver's by CoreConfig::time_lost.
+  // The core's own time lags the driver's by EngineConfig::time_lost.
   Instant OwnTime(Instant now);
   std::optional<Instant> ForDriver(std::optional<Instant> own) const;
   Instant OwnDeadline() const;
@@ -166,7 +167,7 @@ class CoreImpl final : public Core {
   CoreState state_;
   Roles roles_{state_, protocol_};
   Protocol protocol_{state_, roles_};
-  absl::Duration lost_;           // CoreConfig::time_lost at the last event, without `lost_too_late_`
+  absl::Duration lost_;           // EngineConfig::time_lost at the last event, without `lost_too_late_`
   absl::Duration lost_too_late_;  // what the core had counted before it was reported as lost
   RoundTrips round_trips_;
 
@@ -182,11 +183,15 @@ class CoreImpl final : public Core {
 };
 
 std::unique_ptr<Core> Core::Make(CoreConfig config, RecoveredState recovered, Random* random) {
+  return EngineCore::Make({std::move(config)}, std::move(recovered), random);
+}
+
+std::unique_ptr<EngineCore> EngineCore::Make(EngineConfig config, RecoveredState recovered, Random* random) {
   if (random == nullptr) return nullptr;
   return std::make_unique<CoreImpl>(std::move(config), std::move(recovered), random);
 }
 
-CoreImpl::CoreImpl(CoreConfig config, RecoveredState recovered, Random* random)
+CoreImpl::CoreImpl(EngineConfig config, RecoveredState recovered, Random* random)
     : state_(std::move(config), recovered, random) {
   if (recovered.snapshot.has_value()) {
     protocol_.snapshots.ReplaceAll(recovered.snapshot->info);
@@ -615,7 +620,7 @@ void CoreImpl::UpdatePeers() {
 }
 
 void CoreImpl::TimeRequests() {
-  // A host slows its cores' time down instead (CoreConfig::time_lost).
+  // A host slows its cores' time down instead (EngineConfig::time_lost).
   if (!state_.config.timeouts.grow_with_round_trip || state_.config.links_are_monitored) return;
   for (const Message& message : state_.effects.send) round_trips_.Sent(state_.now, message);
 }

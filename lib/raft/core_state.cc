@@ -15,7 +15,7 @@ uint32_t DigestOfIds(const VoterSet& voters) {
 
 }  // namespace
 
-CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* source)
+CoreState::CoreState(EngineConfig core_config, const RecoveredState& recovered, Random* source)
     : config(std::move(core_config)),
       timing(config.timeouts, source),
       random(source),

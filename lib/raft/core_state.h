@@ -19,9 +19,9 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "quorate/messages.h"
-#include "quorate/raft/core.h"
 #include "quorate/status.h"
 #include "raft/disk_wait.h"
+#include "raft/engine_core.h"
 #include "raft/leader_watch.h"
 #include "raft/lost_records.h"
 #include "raft/outbox.h"
@@ -38,7 +38,7 @@ namespace quorate::raft {
 enum class Life : uint8_t { kNew, kRuns, kHalted };
 
 struct CoreState {
-  CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* source);
+  CoreState(EngineConfig core_config, const RecoveredState& recovered, Random* source);
 
   // ---- The role ----
   // Returns the current role if its type is R, and otherwise null. A halted replica has no role.
@@ -111,7 +111,7 @@ struct CoreState {
   }
   void Reply(const Message& request, MessageBody body) { outbox.Answer(Asker::Of(request), std::move(body)); }
 
-  const CoreConfig config;
+  const EngineConfig config;
   Timing timing;
   Random* const random;
   const uint32_t initial_voters_digest;
@@ -141,7 +141,7 @@ struct CoreState {
   Role role;
   LeaderWatch leader;  // the leader of `epoch`; a Prospective replica keeps its last leader here
   ReceiveWindow window;
-  bool disk_is_full = false;  // see Core::SetDiskRoom
+  bool disk_is_full = false;  // see EngineCore::SetDiskRoom
   uint32_t disk_credit_bytes = UINT32_MAX;
   Peers peers;
 };

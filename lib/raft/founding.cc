@@ -103,7 +103,7 @@ void FoundingSurvey::ChooseFounders() {
 
 // Nothing can be recovered from an observer without a disk. It halts at the new history, and its next process joins.
 bool FoundingSurvey::Disregards(const Message& message) const {
-  return state_.config.observers_keep_data && message.from.id >= CoreConfig::kDisklessIdMin && Runs() &&
+  return state_.config.observers_keep_data && message.from.id >= EngineConfig::kDisklessIdMin && Runs() &&
          std::ranges::all_of(questions_, [](const auto& each) { return each.second.answer == Answer::kEmpty; });
 }
 

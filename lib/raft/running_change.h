@@ -101,7 +101,7 @@ struct RunningChange {
   VoterChange change;
   PendingVoterChange::Phase phase = PendingVoterChange::Phase::kProbing;
   std::vector<ChangeAsker> askers;
-  bool is_held = false;  // its record waits only for Core::HoldControlRecords, or for the commit of new notes
+  bool is_held = false;  // its record waits only for EngineCore::HoldControlRecords, or for the commit of new notes
   // Probing.
   uint64_t probe_id = 0;
   Instant probe_resend_at;

@@ -1,6 +1,6 @@
 // File: raft/sleep.h
 //
-// Lets an idle replica sleep, if its driver monitors the links (CoreConfig::links_are_monitored).
+// Lets an idle replica sleep, if its driver monitors the links (EngineConfig::links_are_monitored).
 //
 // A monitored link loses no message unnoticed, and reports a peer that has ended. So the silence of a peer that was
 // caught up means that it still is. Each side decides by itself, and no message announces sleep: at every event, a

@@ -79,7 +79,7 @@ class Snapshots {
   Roles& roles_;
 
   std::vector<SnapshotInfo> kept_;  // newest first; at most two, as a follower may still be downloading the older one
-  SnapshotInfo offered_;            // see CoreConfig::offers_on_demand
+  SnapshotInfo offered_;            // see EngineConfig::offers_on_demand
   SendBudget snapshot_budget_;      // kept after leadership ends, because sent chunks may still be in flight
 };
 

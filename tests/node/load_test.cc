@@ -14,12 +14,12 @@
 #include "metadata/image_builder.h"
 #include "metadata/image_snapshot.h"
 #include "node/metadata_applier.h"
-#include "quorate/raft/observer.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/system.h"
 #include "quorate/transport_adapters.h"
 #include "quorum/engine.h"
 #include "quorum/snapshot_file.h"
+#include "raft/observer.h"
 #include "support/catch.h"
 #include "support/wait.h"
 
@@ -38,7 +38,7 @@ absl::Duration ProcessorTime(clockid_t of) {
 }
 
 struct LongestTurn final : raft::Observer {
-  void OnStep(const raft::Core&, const raft::Effects&) override {}
+  void OnStep(const raft::EngineCore&, const raft::Effects&) override {}
   void OnTurn(bool begins) override {
     if (begins) {
       began = ProcessorTime(CLOCK_THREAD_CPUTIME_ID);

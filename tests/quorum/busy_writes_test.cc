@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "quorate/raft/observer.h"
 #include "quorate/status.h"
 #include "quorum/calls/write_inbox.h"
 #include "quorum/calls/write_session.h"
 #include "quorum/quorum_cluster.h"
+#include "raft/observer.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {
@@ -47,7 +47,7 @@ class DelayedLink final : public Transport {
 
 struct BusyCounts final : raft::Observer {
   void OnTurn(bool begins) override { turns += begins ? 1 : 0; }
-  void OnStep(const raft::Core& stepped, const raft::Effects& effects) override {
+  void OnStep(const raft::EngineCore& stepped, const raft::Effects& effects) override {
     core = &stepped;
     for (const raft::LogOperation& operation : effects.log) {
       const auto* append = std::get_if<raft::AppendLog>(&operation);
@@ -57,7 +57,7 @@ struct BusyCounts final : raft::Observer {
     }
   }
 
-  const raft::Core* core = nullptr;
+  const raft::EngineCore* core = nullptr;
   int turns = 0;
   int batches = 0;
   int overlapping_batches = 0;  // appended before the previous one was committed

@@ -13,11 +13,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/quorum_node.h"
-#include "quorate/raft/observer.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/system.h"
 #include "quorate/transport_adapters.h"
+#include "raft/observer.h"
 #include "support/catch.h"
 #include "support/wait.h"
 
@@ -198,7 +198,7 @@ TEST_CASE("a node still shuts down cleanly after its fault callback throws", "[q
 
 // Runs `during_turn` once, at the start of the strand's first turn after `armed` is set.
 struct BusyStrand final : raft::Observer {
-  void OnStep(const raft::Core&, const raft::Effects&) override {}
+  void OnStep(const raft::EngineCore&, const raft::Effects&) override {}
   void OnTurn(bool begins) override {
     if (begins && armed.exchange(false)) during_turn();
   }

@@ -9,14 +9,14 @@
 #include <string>
 #include <utility>
 
-#include "quorate/raft/observer.h"
 #include "quorate/storage.h"
+#include "raft/observer.h"
 
 namespace quorate::quorum {
 
 class StrandWatch final : public raft::Observer {
  public:
-  void OnStep(const raft::Core&, const raft::Effects&) override {}
+  void OnStep(const raft::EngineCore&, const raft::Effects&) override {}
   void OnTurn(bool begins) override { in_turn_ = begins; }
 
   // Counts a call that may block, and notes whether it ran on the strand.

@@ -5,9 +5,9 @@
 #include <ctime>
 #include <functional>
 
-#include "quorate/raft/observer.h"
 #include "quorate/status.h"
 #include "quorum/sole_voter.h"
+#include "raft/observer.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {
@@ -20,7 +20,7 @@ constexpr size_t kReadsPerStepMax = 32;  // the most reads that the Raft core ma
 
 class TurnCounter final : public raft::Observer {
  public:
-  void OnStep(const raft::Core&, const raft::Effects& effects) override {
+  void OnStep(const raft::EngineCore&, const raft::Effects& effects) override {
     reads_per_step = std::max(reads_per_step, effects.reads.size());
   }
   void OnTurn(bool begins) override {

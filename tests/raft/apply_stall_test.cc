@@ -12,7 +12,7 @@ using absl::Seconds;
 struct StallingCluster : RunningCluster {
   using RunningCluster::RunningCluster;
   void Stall(int id, bool stalled = true) {
-    Do(id, [&](Core& core, Instant now) { core.ApplyStalled(now, stalled); });
+    Do(id, [&](EngineCore& core, Instant now) { core.ApplyStalled(now, stalled); });
   }
   bool LeaderIs(int id, absl::Duration within = Seconds(2)) {
     return RunUntil([&] { return Leader() == id; }, within);
@@ -72,7 +72,7 @@ TEST_CASE(
   CHECK(ReasonOf(*c.ChangeResult(last)) == Reason::kUnsafeChange);
   // Its vote counts as always: the last one that can lead is elected with it after a crash of the other.
   c.Crash(leader);
-  c.Do(well, [](Core& core, Instant now) { core.Resign(now, false); });
+  c.Do(well, [](EngineCore& core, Instant now) { core.Resign(now, false); });
   CHECK(c.LeaderIs(well, Seconds(10)));
   CHECK(c.violations().empty());
 }
@@ -134,7 +134,7 @@ TEST_CASE("F-H02: a sole voter that is stuck leads, and is elected") {
   c.Stall(1);
   c.RunFor(Seconds(5));
   CHECK(c.Leader() == 1);
-  c.Do(1, [](Core& core, Instant now) { core.Resign(now, false); });
+  c.Do(1, [](EngineCore& core, Instant now) { core.Resign(now, false); });
   CHECK(c.LeaderIs(1, Seconds(5)));
 }
 

@@ -69,11 +69,11 @@ TEST_CASE("successors: a voter that has been busy since its addition ranks after
 // A node whose position was never noted is never busy, like one of release 0.3.
 struct BackloggedCluster : RunningCluster {
   void MakeBusy(int id) {
-    Do(id, [](Core& core, Instant) { core.NoteApplied(Offset(0)); });
+    Do(id, [](EngineCore& core, Instant) { core.NoteApplied(Offset(0)); });
     RunFor(absl::Milliseconds(50));
   }
   void Prioritize(int id, uint8_t priority) {
-    Do(id, [&](Core& core, Instant now) { core.SetPriority(now, priority); });
+    Do(id, [&](EngineCore& core, Instant now) { core.SetPriority(now, priority); });
     RunFor(absl::Milliseconds(10));
   }
   bool Elects(int id, absl::Duration within) {
@@ -90,7 +90,7 @@ TEST_CASE("A stuck leader hands over to a ready voter, and to a busy one if ther
     c.Prioritize(other, 1);
     c.MakeBusy(preferred);
     if (all_busy) c.MakeBusy(other);
-    c.Do(leader, [](Core& core, Instant now) { core.ApplyStalled(now, true); });
+    c.Do(leader, [](EngineCore& core, Instant now) { core.ApplyStalled(now, true); });
     CHECK(c.Elects(all_busy ? preferred : other, absl::Seconds(2)));
   }
 }
@@ -105,7 +105,7 @@ TEST_CASE("A leader with priority 0 serves until a successor has applied its log
   c.Prioritize(leader, kPriorityNever);
   c.RunFor(absl::Seconds(2));
   REQUIRE(c.Leader() == leader);
-  c.Do(second, [](Core& core, Instant) { core.NoteApplied(core.high_watermark()); });
+  c.Do(second, [](EngineCore& core, Instant) { core.NoteApplied(core.high_watermark()); });
   CHECK(c.Elects(second, absl::Milliseconds(300)));
 }
 
@@ -125,7 +125,7 @@ TEST_CASE("A transfer leaves a target that becomes busy, unless the caller named
     c.RunFor(absl::Milliseconds(200));
     CHECK(c.Leader() == (named ? leader : other));
     if (!named) continue;
-    c.Do(leader, [](Core& core, Instant now) { core.Resign(now, /*shutting_down=*/true); });
+    c.Do(leader, [](EngineCore& core, Instant now) { core.Resign(now, /*shutting_down=*/true); });
     CHECK(c.Elects(other, absl::Milliseconds(100)));
   }
 }
@@ -163,7 +163,7 @@ absl::Duration LeadWhileSlow(CoreCluster& c, const std::vector<int>& slow, absl:
   while (c.Leader() == leader && c.now() - began < limit) {
     c.Propose(leader, "x").IgnoreError();
     for (const int id : slow) {
-      c.Do(id, [&](Core& core, Instant) { core.NoteApplied(std::max(start, core.high_watermark() - 20)); });
+      c.Do(id, [&](EngineCore& core, Instant) { core.NoteApplied(std::max(start, core.high_watermark() - 20)); });
     }
     c.RunFor(absl::Milliseconds(50));
   }
@@ -182,7 +182,7 @@ TEST_CASE("M-72: a slow leader hands over to a ready voter, and waits longer the
     CHECK(took < patience + absl::Seconds(2));
     REQUIRE(c.Elects(ready, absl::Milliseconds(100)));
     c.RunFor(absl::Milliseconds(100));
-    c.Do(leader, [](Core& core, Instant) { core.NoteApplied(core.high_watermark()); });
+    c.Do(leader, [](EngineCore& core, Instant) { core.NoteApplied(core.high_watermark()); });
     c.Transfer(ready, leader);
     REQUIRE(c.Elects(leader, absl::Seconds(1)));
     c.RunFor(absl::Milliseconds(300));  // after a shorter pause, the old lag would still count
@@ -196,7 +196,7 @@ TEST_CASE("M-72: a hand-over that has helped resets the patience") {
     CHECK(LeadWhileSlow(c, {leader}, absl::Seconds(20)) < absl::Seconds(5));
     c.RunFor(absl::Seconds(8));
     const int successor = c.Leader();
-    c.Do(leader, [](Core& core, Instant) { core.NoteApplied(core.high_watermark()); });
+    c.Do(leader, [](EngineCore& core, Instant) { core.NoteApplied(core.high_watermark()); });
     c.Transfer(successor, leader);
     REQUIRE(c.Elects(leader, absl::Seconds(1)));
     c.RunFor(absl::Milliseconds(300));
@@ -228,7 +228,7 @@ TEST_CASE("M-72: a ready voter stays the successor when the leader records its d
 }
 
 // Restarts each node with the changed configuration.
-void Reconfigure(BackloggedCluster& c, const std::function<void(CoreConfig&)>& change) {
+void Reconfigure(BackloggedCluster& c, const std::function<void(EngineConfig&)>& change) {
   for (const int id : {1, 2, 3}) {
     c.Crash(id);
     change(c.config(id));
@@ -240,7 +240,7 @@ void Reconfigure(BackloggedCluster& c, const std::function<void(CoreConfig&)>& c
 TEST_CASE("M-175: a lag that overloaded hosts share doesn't make a leader slow") {
   absl::Duration shared = absl::Seconds(1);
   BackloggedCluster c;
-  Reconfigure(c, [&](CoreConfig& config) { config.shared_lag = [&] { return shared; }; });
+  Reconfigure(c, [&](EngineConfig& config) { config.shared_lag = [&] { return shared; }; });
   CHECK(LeadWhileSlow(c, {c.Leader()}, absl::Seconds(10)) >= absl::Seconds(10));
   shared = absl::Milliseconds(200);
   CHECK(LeadWhileSlow(c, {c.Leader()}, absl::Seconds(10)) < absl::Seconds(5));
@@ -249,7 +249,7 @@ TEST_CASE("M-175: a lag that overloaded hosts share doesn't make a leader slow")
 TEST_CASE("A core's clock goes on if time that it has counted is reported as lost") {
   absl::Duration lost;
   BackloggedCluster c;
-  Reconfigure(c, [&](CoreConfig& config) { config.time_lost = [&] { return lost; }; });
+  Reconfigure(c, [&](EngineConfig& config) { config.time_lost = [&] { return lost; }; });
   c.RunFor(absl::Seconds(30));
   lost = absl::Seconds(20);
   const int leader = c.Leader();

@@ -60,7 +60,7 @@ class ClusterNetwork {
   int NodeAt(const Endpoint& endpoint) const;  // returns the node's id, or 0 if no node has that address
   void ConnectLater(ClusterNode& n, NodeId peer, const Endpoint& endpoint);
   void Deliver(int to, const Message& message);
-  // Keeps the promise of CoreConfig::links_are_monitored, at every heartbeat from now on.
+  // Keeps the promise of EngineConfig::links_are_monitored, at every heartbeat from now on.
   void MonitorLinks();
 
   ClusterNodes& nodes_;

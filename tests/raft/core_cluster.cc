@@ -62,7 +62,7 @@ void CoreCluster::Start(int id) {
   n.paused = n.hold_disk = n.hold_stores = false;
   n.held.clear();
   n.held_stores.clear();
-  n.core = Core::Make(n.config, Recover(n), n.random.get());
+  n.core = EngineCore::Make(n.config, Recover(n), n.random.get());
   referee().OnStart(n);
   n.core->Start(nodes_.now());
   AfterEvent(n);
@@ -100,7 +100,7 @@ absl::StatusOr<Offset> CoreCluster::Propose(int id, const std::string& record) {
   if (!alive(id) || nodes_.at(id).paused) return absl::UnavailableError("the node is stopped or paused");
   if (core(id).holds_proposals()) return absl::UnavailableError("the founding is unfinished");
   absl::StatusOr<Offset> offset = Offset(0);
-  Do(id, [&](Core& core, Instant now) {
+  Do(id, [&](EngineCore& core, Instant now) {
     const absl::string_view view = record;
     offset = core.Propose(now, absl::MakeConstSpan(&view, 1), 0);
   });
@@ -111,7 +111,7 @@ uint64_t CoreCluster::Read(int id) {
   const uint64_t read = ++last_read_;
   reads_[read];
   referee().OnReadAsked(read);
-  Do(id, [read](Core& core, Instant now) { core.RequestRead(now, read); });
+  Do(id, [read](EngineCore& core, Instant now) { core.RequestRead(now, read); });
   return read;
 }
 
@@ -119,7 +119,7 @@ uint64_t CoreCluster::Change(int id, const VoterChange& change, absl::Duration t
   const uint64_t number = ++last_change_;
   changes_[number];
   asked_[number] = {id, nodes_.at(id).life};
-  Do(id, [=](Core& core, Instant now) { core.RequestVoterChange(now, number, change, now + timeout, dry_run); });
+  Do(id, [=](EngineCore& core, Instant now) { core.RequestVoterChange(now, number, change, now + timeout, dry_run); });
   return number;
 }
 
@@ -127,7 +127,7 @@ uint64_t CoreCluster::Transfer(int id, std::optional<int> to, absl::Duration tim
   const uint64_t number = ++last_change_;
   transfers_[number];
   asked_[number] = {id, nodes_.at(id).life};
-  Do(id, [=](Core& core, Instant now) {
+  Do(id, [=](EngineCore& core, Instant now) {
     core.TransferLeadership(now, number, to.has_value() ? std::make_optional(NodeId(*to)) : std::nullopt,
                             now + timeout);
   });
@@ -183,7 +183,7 @@ std::vector<int> CoreCluster::VoterIds() {
   return ids;
 }
 
-void CoreCluster::Do(int id, const std::function<void(Core&, Instant)>& event) {
+void CoreCluster::Do(int id, const std::function<void(EngineCore&, Instant)>& event) {
   nodes_.OnNode(id, nodes_.at(id).life, [this, event](ClusterNode& n) { event(*n.core, nodes_.now()); });
 }
 
@@ -246,7 +246,7 @@ void CoreCluster::OnAnswers(DrivenCore&, const Effects& effects) {
 }
 
 void CoreCluster::Inject(int to, const Message& message) {
-  Do(to, [&](Core& core, Instant now) { core.Receive(now, message); });
+  Do(to, [&](EngineCore& core, Instant now) { core.Receive(now, message); });
 }
 
 void CoreCluster::OnSend(DrivenCore& n, const Message& message) {

@@ -14,11 +14,11 @@
 #include <vector>
 
 #include "base/xoshiro.h"
-#include "quorate/raft/core.h"
 #include "raft/cluster_disks.h"
 #include "raft/cluster_network.h"
 #include "raft/cluster_nodes.h"
 #include "raft/core_driver.h"
+#include "raft/engine_core.h"
 #include "raft/voter_set.h"
 
 namespace quorate::raft {
@@ -44,7 +44,7 @@ class CoreCluster : private CoreDriver {
   VoterChange RemoveOf(int subject);
   VoterChange UpdateOf(int subject);
   // Any other event on one core, with the referee looking.
-  void Do(int id, const std::function<void(Core&, Instant)>& event);
+  void Do(int id, const std::function<void(EngineCore&, Instant)>& event);
   // An empty disk under a stopped node: somebody new, with a directory id of its own (F-D16).
   void Wipe(int id);
 
@@ -54,7 +54,7 @@ class CoreCluster : private CoreDriver {
   }
 
   // ---- Looking at things. -------------------------------------------------------------------------------
-  Core& core(int id) { return *nodes_.at(id).core; }
+  EngineCore& core(int id) { return *nodes_.at(id).core; }
   bool alive(int id) { return nodes_.at(id).core != nullptr; }
   Instant now() const { return nodes_.now(); }
   const std::vector<SnapshotFile>& snapshots(int id) { return nodes_.at(id).disk.snapshots; }
@@ -64,7 +64,7 @@ class CoreCluster : private CoreDriver {
   int installed() const { return installed_; }  // snapshots put in the place of a log, by all nodes
   ReplicaKey key(int id) const { return nodes_.at(id).config.self; }
   Endpoint address(int id) const { return nodes_.at(id).address; }
-  CoreConfig& config(int id) { return nodes_.at(id).config; }  // for the next Start
+  EngineConfig& config(int id) { return nodes_.at(id).config; }  // for the next Start
   IncarnationId incarnation(int id) { return nodes_.at(id).config.incarnation; }
   // For a made-up message of a replica that has caught up.
   Standing standing(int id) { return {.history = core(id).history().id, .bound = true}; }

@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "base/xoshiro.h"
-#include "quorate/raft/core.h"
+#include "raft/engine_core.h"
 #include "raft/referee.h"
 
 namespace quorate::raft {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/xoshiro.h"
-#include "quorate/raft/core.h"
+#include "raft/engine_core.h"
 
 namespace quorate::raft {
 
@@ -54,10 +54,10 @@ struct CoreDisk {
 
 struct DrivenCore {
   int id = 0;
-  CoreConfig config;
+  EngineConfig config;
   Instant now;
   std::unique_ptr<Xoshiro> random;
-  std::unique_ptr<Core> core;  // null while the node is down
+  std::unique_ptr<EngineCore> core;  // null while the node is down
   CoreDisk disk;
   uint64_t truncations = 0;          // how often the disk's log was truncated or reset
   std::map<NodeId, Endpoint> peers;  // the peers that the core wants connections to

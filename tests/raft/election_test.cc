@@ -237,7 +237,7 @@ TEST_CASE("a leader that leaves hands over to the best successor at once, and ma
   REQUIRE(Settles(cluster));
   const int old_leader = cluster.Leader();
   const Instant left = cluster.now();
-  cluster.Do(old_leader, [](Core& core, Instant now) { core.Resign(now, /*shutting_down=*/true); });
+  cluster.Do(old_leader, [](EngineCore& core, Instant now) { core.Resign(now, /*shutting_down=*/true); });
   CHECK(cluster.core(old_leader).handing_over());
   REQUIRE(cluster.RunUntil([&] { return cluster.Leader() != 0; }, absl::Seconds(1)));
   CHECK(cluster.now() - left < absl::Milliseconds(5));

@@ -1,4 +1,4 @@
-// Core::HoldControlRecords, for each kind of record that a leader writes by itself.
+// EngineCore::HoldControlRecords, for each kind of record that a leader writes by itself.
 #include "raft/scripted_quorum.h"
 #include "support/catch.h"
 
@@ -29,7 +29,7 @@ TEST_CASE("I-14: a voter change waits for the commit of new notes", "[raft]") {
   const ScriptedQuorum::Nodes all = {1, 2, 3};
   REQUIRE(quorum.Elect(1, all));
   quorum.Run(all);
-  Core& leader = quorum.core(1);
+  EngineCore& leader = quorum.core(1);
   const Offset end = leader.log_end().end;
   leader.AgreeOnLevel(2);
   REQUIRE(quorum.RunUntil({1}, [&] { return leader.log_end().end == end + 1; }));

@@ -45,7 +45,7 @@ TEST_CASE("invariants of the log") {
 
 TEST_CASE("invariants of the vote rules") {
   Xoshiro random(1);
-  CoreConfig config;
+  EngineConfig config;
   config.self = OneCore::Key(1);
   CoreState state(config, RecoveredState(), &random);
   const VoteTally tally(Voters({1}));

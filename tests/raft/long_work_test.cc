@@ -19,7 +19,7 @@ TEST_CASE("M-62: followers wait out announced work, but only once and for a fetc
     return is_followed && cluster.Leader() == leader;
   };
   for (int turn = 0; turn < 8; ++turn) {
-    cluster.Do(leader, [](Core& core, Instant now) { core.AnnounceLongWork(now); });
+    cluster.Do(leader, [](EngineCore& core, Instant now) { core.AnnounceLongWork(now); });
     REQUIRE(outlasts_pause(450));
   }
   SECTION("a leader that hangs in its work is replaced") { CHECK_FALSE(outlasts_pause(800)); }

@@ -43,7 +43,7 @@ TEST_CASE("F-D16, KIP-1186: a voter that lost its disk takes its own place again
   c.Start(victim);
   REQUIRE(c.RunUntil(
       [&] {
-        const Core& leader = c.core(c.Leader());
+        const EngineCore& leader = c.core(c.Leader());
         return leader.committed_voters() == nullptr && leader.voters().size() == 3 &&
                VoterSet(leader.voters()).Find(old) == nullptr;
       },

@@ -210,7 +210,7 @@ TEST_CASE("a leader that loses its place answers each asker once, with what it c
   c.filter = [](const Message& m) { return !std::holds_alternative<EndpointCheck>(m.body); };
   const uint64_t early = c.Change(leader, c.AddOf(4));
   const uint64_t joined = c.Change(leader, c.AddOf(4));
-  c.Do(leader, [](Core& core, Instant now) { core.Resign(now, false); });
+  c.Do(leader, [](EngineCore& core, Instant now) { core.Resign(now, false); });
   for (uint64_t id : {early, joined}) {
     CHECK(ReasonOf(Await(c, id)) == Reason::kLeadershipLost);
     CHECK(OutcomeOf(Await(c, id)) == Outcome::kNotApplied);
@@ -220,7 +220,7 @@ TEST_CASE("a leader that loses its place answers each asker once, with what it c
   const int next = c.Leader();
   for (int id = 1; id <= 3; ++id) c.disks().HoldDisk(id, true);
   const uint64_t late = c.Change(next, c.RemoveOf(next));
-  c.Do(next, [](Core& core, Instant now) { core.Resign(now, false); });
+  c.Do(next, [](EngineCore& core, Instant now) { core.Resign(now, false); });
   CHECK(OutcomeOf(Await(c, late)) == Outcome::kUnknown);
   NoViolations(c);
 }

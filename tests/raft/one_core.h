@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/xoshiro.h"
-#include "quorate/raft/core.h"
 #include "quorate/raft/recovery.h"
+#include "raft/engine_core.h"
 #include "raft/tested_protocol.h"
 #include "raft/voter_set.h"
 
@@ -64,7 +64,7 @@ class OneCore {
     recovered.partial_snapshot = setup.partial;
     recovered.partial_snapshot_bytes = setup.partial_bytes;
     recovered.lost_end = setup.lost_end;
-    core = Core::Make(config_, std::move(recovered), &random_);
+    core = EngineCore::Make(config_, std::move(recovered), &random_);
     core->Start(now);
     Take();
     ConnectPeers();
@@ -224,7 +224,7 @@ class OneCore {
     AnswerProbes(probes);
   }
 
-  std::unique_ptr<Core> core;
+  std::unique_ptr<EngineCore> core;
   Instant now = Instant::FromNanos(1'000'000'000);
   std::vector<Message> sent;
   std::vector<LogOperation> log;
@@ -246,7 +246,7 @@ class OneCore {
   Standing StandingOfPeer() const;
   void AnswerProbes(const std::vector<Message>& probes);
 
-  CoreConfig config_;
+  EngineConfig config_;
   Xoshiro random_;
   uint64_t request_id_ = 1000;
 };

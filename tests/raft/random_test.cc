@@ -77,7 +77,7 @@ void OneFault(CoreCluster& cluster, Xoshiro& random, int nodes, std::set<int>& p
       }
       return;
     case 8:
-      if (cluster.alive(id)) cluster.Do(id, [](Core& core, Instant now) { core.Resign(now, false); });
+      if (cluster.alive(id)) cluster.Do(id, [](EngineCore& core, Instant now) { core.Resign(now, false); });
       return;
   }
 }
@@ -106,7 +106,7 @@ void Churn(CoreCluster& cluster, Xoshiro& random, int nodes) {
       return;
     case 6:
       if (cluster.alive(subject)) {
-        cluster.Do(subject, [at](Core& core, Instant now) { core.SuspectLeader(now, NodeId(at)); });
+        cluster.Do(subject, [at](EngineCore& core, Instant now) { core.SuspectLeader(now, NodeId(at)); });
       }
       return;
   }
@@ -130,7 +130,7 @@ void Work(CoreCluster& cluster, Xoshiro& random, int nodes, std::vector<uint64_t
 std::string Describe(CoreCluster& cluster, int nodes) {
   std::string text;
   for (int id = 1; id <= nodes; ++id) {
-    const Core& core = cluster.core(id);
+    const EngineCore& core = cluster.core(id);
     absl::StrAppend(&text, "node ", id, ": role ", static_cast<int>(core.role()), " epoch ", core.epoch().value(),
                     " leader ", core.leader().id.value(), " log ", core.log_end().end.value(), " of epoch ",
                     core.log_end().epoch.value(), " durable ", core.durable_end().value(), " hw ",

@@ -84,7 +84,7 @@ void Referee::OnInstall(const DrivenCore& node, const SnapshotInfo& info) {
 }
 
 void Referee::CheckDisk(const DrivenCore& node) {
-  const Core& core = *node.core;
+  const EngineCore& core = *node.core;
   const CoreDisk& disk = node.disk;
   const Offset snapshot = core.snapshot().end;
   if (core.log_start().end > snapshot || snapshot > core.high_watermark()) {
@@ -156,7 +156,7 @@ void Referee::OnStep(const DrivenCore& node) {
 }
 
 void Referee::CheckLeader(const DrivenCore& node) {
-  const Core& core = *node.core;
+  const EngineCore& core = *node.core;
   if (!core.is_voter() && core.committed_voters() == nullptr) {
     Blame("M-35", absl::StrCat("node ", node.id, " still leads after its removal from the voter set is committed"));
   }

@@ -10,7 +10,7 @@ ScriptedQuorum::ScriptedQuorum(int voters, Founding founding, int spares) : Core
   std::vector<Voter> initial;
   for (int id = 1; id <= voters + spares; ++id) {
     nodes_[id].id = id;
-    CoreConfig& config = nodes_[id].config;
+    EngineConfig& config = nodes_[id].config;
     config.cluster_id = ClusterId(Uuid(1, 2));
     config.self = {NodeId(id), DirectoryId(Uuid(7, static_cast<uint64_t>(id)))};
     config.advertised_endpoints = {{"CONTROLLER", "host", static_cast<uint16_t>(id)}};
@@ -36,7 +36,7 @@ void ScriptedQuorum::Restart(int id, std::optional<LogPosition> lost_end) {
   n.random = std::make_unique<Xoshiro>(serial_);
   RecoveredState recovered = Recover(n);
   recovered.lost_end = lost_end;
-  n.core = Core::Make(n.config, std::move(recovered), n.random.get());
+  n.core = EngineCore::Make(n.config, std::move(recovered), n.random.get());
   referee().OnStart(n);
   n.core->Start(n.now);
   Settle(n);
@@ -89,7 +89,7 @@ bool ScriptedQuorum::Write(int leader, const Nodes& nodes, const std::string& re
 }
 
 bool ScriptedQuorum::Change(int leader, const Nodes& nodes, VoterChange::Kind kind, int subject) {
-  const CoreConfig& config = node(subject).config;
+  const EngineConfig& config = node(subject).config;
   const size_t before = core(leader).voters().size();
   core(leader).RequestVoterChange(node(leader).now, ++serial_,
                                   {kind, {config.self, config.advertised_endpoints, 0, 1}, false}, Instant::Infinite(),

@@ -44,7 +44,7 @@ class ScriptedQuorum : private CoreDriver {
   void Deliver(const Message& message);
 
   DrivenCore& node(int id) { return nodes_.at(id); }
-  Core& core(int id) { return *node(id).core; }
+  EngineCore& core(int id) { return *node(id).core; }
   StoredStanding stored(int id) { return node(id).disk.election.value_or(ElectionState()).standing; }
   bool Leads(int id) { return core(id).role() == ReplicaRole::kLeader; }
   bool Has(int id, const std::string& record);

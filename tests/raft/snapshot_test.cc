@@ -124,7 +124,7 @@ TEST_CASE("M-22, M-03: a node that has nothing but a snapshot can lead") {
   RequireSettled(cluster);
   REQUIRE(cluster.installed() == 1);
   cluster.Crash(SomeFollower(cluster, behind));
-  cluster.Do(cluster.Leader(), [](Core& core, Instant now) { core.Resign(now, /*shutting_down=*/true); });
+  cluster.Do(cluster.Leader(), [](EngineCore& core, Instant now) { core.Resign(now, /*shutting_down=*/true); });
   REQUIRE(cluster.RunUntil([&] { return cluster.Leader() == behind; }, absl::Seconds(10)));
   Write(cluster, 3);
   CHECK(cluster.violations() == std::vector<std::string>());
@@ -178,7 +178,7 @@ TEST_CASE("F-N16: the leader changes in the middle of a transfer, and the next o
   REQUIRE(cluster.RunUntil([&] { return cluster.partial_bytes(behind) > 500; }, absl::Seconds(5)));
   const uint64_t before = cluster.partial_bytes(behind);
   const int old = cluster.Leader();
-  cluster.Do(old, [](Core& core, Instant now) { core.Resign(now, /*shutting_down=*/false); });
+  cluster.Do(old, [](EngineCore& core, Instant now) { core.Resign(now, /*shutting_down=*/false); });
   cluster.record_sent = true;
   REQUIRE(cluster.RunUntil([&] { return cluster.Leader() != 0 && cluster.Leader() != old; }, absl::Seconds(5)));
   RequireSettled(cluster);

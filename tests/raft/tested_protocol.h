@@ -2,7 +2,7 @@
 // it, and ctest runs the same program once for each:
 //
 //   member   (the default) by timers, as a QuorumMember or a controller does
-//   host     with CoreConfig::links_are_monitored, as a group of a QuorumHost does
+//   host     with EngineConfig::links_are_monitored, as a group of a QuorumHost does
 //
 // A host's groups sleep, learn of failures from their links, and agree on a first candidate. The tag [unmonitored]
 // marks the tests of the timers that this replaces, and the run as a host leaves them out.

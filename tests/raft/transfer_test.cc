@@ -179,7 +179,7 @@ TEST_CASE("priority 0 leads only as the last resort: not by a goodbye, not by re
     TransferCluster c(options);
     CHECK(c.Leader() == 1);
     c.record_sent = true;
-    c.Do(1, [](Core& core, Instant now) { core.Resign(now, false); });
+    c.Do(1, [](EngineCore& core, Instant now) { core.Resign(now, false); });
     c.RunFor(Seconds(3));
     CHECK(c.Leader() == 1);  // again, in a later epoch
     for (const Message& m : c.sent()) {
@@ -234,7 +234,7 @@ TEST_CASE("a leader that leaves names who has the log, then who has the priority
   if (c.Leader() != 1) CHECK(c.Await(c.Transfer(c.Leader(), 1)).ok());
   REQUIRE(c.RunUntil([&] { return c.Leader() == 1 && c.Settled(); }, Seconds(5)));
   c.record_sent = true;
-  c.Do(1, [](Core& core, Instant now) { core.Resign(now, true); });
+  c.Do(1, [](EngineCore& core, Instant now) { core.Resign(now, true); });
   c.RunFor(Milliseconds(1));
   bool seen = false;
   for (const Message& m : c.sent()) {
@@ -252,18 +252,18 @@ TEST_CASE("the host's word that the leader is dead is as good as a broken connec
   const Epoch epoch = c.core(leader).epoch();
   c.RunFor(Seconds(1));
   // Wrong: the others still hear it.
-  c.Do(c.Follower(), [&](Core& core, Instant now) { core.SuspectLeader(now, NodeId(leader)); });
+  c.Do(c.Follower(), [&](EngineCore& core, Instant now) { core.SuspectLeader(now, NodeId(leader)); });
   c.RunFor(Seconds(3));
   CHECK(c.core(leader).epoch() == epoch);
   CHECK(c.Leader() == leader);
   // About somebody who doesn't lead: nothing.
-  c.Do(c.Follower(0), [&](Core& core, Instant now) { core.SuspectLeader(now, NodeId(c.Follower(1))); });
+  c.Do(c.Follower(0), [&](EngineCore& core, Instant now) { core.SuspectLeader(now, NodeId(c.Follower(1))); });
   CHECK(c.core(c.Follower(0)).role() == ReplicaRole::kFollower);
   // Right: nobody waits for silence.
   c.Pause(leader);
   const Instant begun = c.now();
   for (int nth : {0, 1}) {
-    c.Do(c.Follower(nth), [&](Core& core, Instant now) { core.SuspectLeader(now, NodeId(leader)); });
+    c.Do(c.Follower(nth), [&](EngineCore& core, Instant now) { core.SuspectLeader(now, NodeId(leader)); });
   }
   REQUIRE(c.RunUntil([&] { return c.Leader() != leader && c.Leader() != 0; }, Seconds(1)));
   CHECK(c.now() - begun < Milliseconds(50));

@@ -73,7 +73,7 @@ absl::Status Elect(World& world, Arguments words) {
     if (line.find(" cuts ") != std::string::npos || line.find(" halts") != std::string::npos)
       world.transcript().Say(line);
   }
-  const raft::Core& core = *(*node)->core;
+  const raft::EngineCore& core = *(*node)->core;
   world.transcript().Say(absl::StrCat("  ", words[0], " leads e", core.epoch().value(), ", all is committed up to ",
                                       core.high_watermark().value()));
   return absl::OkStatus();

@@ -103,7 +103,7 @@ Answer AboutNode(Node& node, Arguments words) {
     return Compare(Rest(words, 2), vote.id == kNoNode ? "nobody" : absl::StrCat(vote.id.value()));
   }
   if (!node.running()) return std::optional<std::string>("the node isn't running");
-  const raft::Core& core = *node.core;
+  const raft::EngineCore& core = *node.core;
   if (what == "role") return Compare(Rest(words, 2), RoleText(core.role()));
   if (what == "epoch") return Compare(Rest(words, 2), absl::StrCat(core.epoch().value()));
   if (what == "hw") return Compare(Rest(words, 2), absl::StrCat(core.high_watermark().value()));

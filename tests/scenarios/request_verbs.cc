@@ -24,7 +24,7 @@ absl::Status Propose(World& world, Arguments words) {
   const auto node = RunningNode(world, words[0]);
   if (!node.ok()) return node.status();
   absl::Status refused;
-  world.Do(**node, [&](raft::Core& core, Instant now) {
+  world.Do(**node, [&](raft::EngineCore& core, Instant now) {
     const absl::string_view view = words[1];
     refused = core.Propose(now, absl::MakeConstSpan(&view, 1), 0).status();
   });
@@ -53,8 +53,9 @@ absl::Status ChangeVoter(World& world, VoterChange change, Node& leader, Argumen
     }
   }
   const uint64_t id = world.NextChangeId();
-  world.Do(leader,
-           [&](raft::Core& core, Instant now) { core.RequestVoterChange(now, id, change, now + *within, dry_run); });
+  world.Do(leader, [&](raft::EngineCore& core, Instant now) {
+    core.RequestVoterChange(now, id, change, now + *within, dry_run);
+  });
   return absl::OkStatus();
 }
 
@@ -63,7 +64,7 @@ absl::Status AddVoter(World& world, Arguments words) {
   const auto leader = RunningNode(world, words[1]);
   if (!node.ok()) return node.status();
   if (!leader.ok()) return leader.status();
-  const raft::CoreConfig& config = (*node)->config;
+  const raft::EngineConfig& config = (*node)->config;
   return ChangeVoter(world,
                      VoterChange{VoterChange::Kind::kAdd, Voter{config.self, config.advertised_endpoints, 0, 1}, false},
                      **leader, words.subspan(2));
@@ -90,7 +91,7 @@ absl::Status UpdateVoter(World& world, Arguments words) {
   if (!node.ok()) return node.status();
   if (!leader.ok()) return leader.status();
   (*node)->config.advertised_endpoints = {Endpoint{"CONTROLLER", words[2], 9093}};
-  const raft::CoreConfig& config = (*node)->config;
+  const raft::EngineConfig& config = (*node)->config;
   return ChangeVoter(
       world, VoterChange{VoterChange::Kind::kUpdate, Voter{config.self, config.advertised_endpoints, 0, 1}, false},
       **leader, {});
@@ -109,21 +110,21 @@ absl::Status Transfer(World& world, Arguments words) {
     to = NodeId((*node)->id);
   }
   const uint64_t id = world.NextTransferId();
-  world.Do(**leader, [&](raft::Core& core, Instant now) { core.TransferLeadership(now, id, to, now + *within); });
+  world.Do(**leader, [&](raft::EngineCore& core, Instant now) { core.TransferLeadership(now, id, to, now + *within); });
   return absl::OkStatus();
 }
 
 absl::Status Resign(World& world, Arguments words) {
   const auto node = RunningNode(world, words[0]);
   if (!node.ok()) return node.status();
-  world.Do(**node, [](raft::Core& core, Instant now) { core.Resign(now, /*shutting_down=*/false); });
+  world.Do(**node, [](raft::EngineCore& core, Instant now) { core.Resign(now, /*shutting_down=*/false); });
   return absl::OkStatus();
 }
 
 absl::Status Stop(World& world, Arguments words) {
   const auto node = RunningNode(world, words[0]);
   if (!node.ok()) return node.status();
-  world.Do(**node, [](raft::Core& core, Instant now) { core.Resign(now, /*shutting_down=*/true); });
+  world.Do(**node, [](raft::EngineCore& core, Instant now) { core.Resign(now, /*shutting_down=*/true); });
   return absl::OkStatus();
 }
 
@@ -132,7 +133,7 @@ absl::Status Suspect(World& world, Arguments words) {
   const auto leader = NodeOf(world, words[1]);
   if (!node.ok()) return node.status();
   if (!leader.ok()) return leader.status();
-  world.Do(**node, [&](raft::Core& core, Instant now) { core.SuspectLeader(now, NodeId((*leader)->id)); });
+  world.Do(**node, [&](raft::EngineCore& core, Instant now) { core.SuspectLeader(now, NodeId((*leader)->id)); });
   return absl::OkStatus();
 }
 
@@ -142,7 +143,7 @@ absl::Status SetStateMachine(World& world, Arguments words) {
   if (words[1] != "stuck" && words[1] != "works")
     return absl::InvalidArgumentError("write: state-machine NODE stuck|works");
   const bool stuck = words[1] == "stuck";
-  world.Do(**node, [&](raft::Core& core, Instant now) { core.ApplyStalled(now, stuck); });
+  world.Do(**node, [&](raft::EngineCore& core, Instant now) { core.ApplyStalled(now, stuck); });
   return absl::OkStatus();
 }
 

@@ -64,7 +64,7 @@ std::string StateText(const Node& node) {
     return absl::StrCat(node.id, " ", node.halt.has_value() ? "halted" : "is down", ", stored e",
                         disk.election.has_value() ? disk.election->epoch.value() : 0, ", ", vote, ", ", log);
   }
-  const raft::Core& core = *node.core;
+  const raft::EngineCore& core = *node.core;
   const LeaderInfo leader = core.leader();
   const std::string of = core.role() == ReplicaRole::kFollower ? " of " + Words::Of(leader) : std::string();
   return absl::StrCat(node.id, " ", RoleText(core.role()), of, " e", core.epoch().value(), ", ", vote, ", ", log,
@@ -94,7 +94,7 @@ std::string TaskText(const raft::DiskTask& task) {
 }
 
 void Transcript::TellRole(Node& node) {
-  const raft::Core& core = *node.core;
+  const raft::EngineCore& core = *node.core;
   const NodeId leader = core.leader().id;
   const bool same = core.role() == node.seen_role && core.epoch() == node.seen_epoch &&
                     (core.role() != ReplicaRole::kFollower || leader == node.seen_leader || leader == kNoNode);

@@ -92,9 +92,9 @@ void World::Start(Node& node) {
   node.seen_leader = kNoNode;
   node.seen_epoch = node.disk.election.has_value() ? node.disk.election->epoch : Epoch();
 
-  node.core = raft::Core::Make(node.config, Recover(node), node.random.get());
+  node.core = raft::EngineCore::Make(node.config, Recover(node), node.random.get());
   referee().OnStart(node);
-  Do(node, [](raft::Core& core, Instant now) { core.Start(now); });
+  Do(node, [](raft::EngineCore& core, Instant now) { core.Start(now); });
 }
 
 void World::Crash(Node& node, size_t kept) {
@@ -122,11 +122,11 @@ void World::Wipe(Node& node) {
 }
 
 void World::Connect(Node& node, const Node& peer) {
-  Do(node, [&](raft::Core& core, Instant now) { core.PeerConnected(now, NodeId(peer.id)); });
+  Do(node, [&](raft::EngineCore& core, Instant now) { core.PeerConnected(now, NodeId(peer.id)); });
 }
 
 void World::Disconnect(Node& node, const Node& peer) {
-  Do(node, [&](raft::Core& core, Instant now) { core.PeerDisconnected(now, NodeId(peer.id)); });
+  Do(node, [&](raft::EngineCore& core, Instant now) { core.PeerDisconnected(now, NodeId(peer.id)); });
 }
 
 void World::Resume(Node& node, absl::Duration slept) {
@@ -134,7 +134,7 @@ void World::Resume(Node& node, absl::Duration slept) {
   node.now = node.now + slept;
   // Whatever the kernel has buffered is read first; the core runs its overdue timers before it looks at any of it.
   for (const Message& message : std::exchange(node.inbox, {})) Receive(node, message);
-  Do(node, [](raft::Core& core, Instant now) { core.Tick(now); });
+  Do(node, [](raft::EngineCore& core, Instant now) { core.Tick(now); });
 }
 
 bool World::Finish(Node& node, DiskJob kind, std::optional<size_t> n) {
@@ -192,7 +192,7 @@ absl::Status World::TakeSnapshot(Node& node, Offset end, Offset trim_to) {
   }
   transcript_.Tell(
       absl::StrCat(node.id, " has snapshot ", Words::Of(snapshot.info.id), ", its log begins at ", start.end.value()));
-  Do(node, [&](raft::Core& core, Instant now) { core.SnapshotTaken(now, snapshot.info, start); });
+  Do(node, [&](raft::EngineCore& core, Instant now) { core.SnapshotTaken(now, snapshot.info, start); });
   return absl::OkStatus();
 }
 
@@ -222,7 +222,7 @@ void World::Tick(const std::vector<Node*>& nodes, absl::Duration duration) {
     Node* next = NextTimer(nodes, began, duration, &at);
     if (next == nullptr) break;
     next->now = began[next->id] + at;
-    Do(*next, [](raft::Core& core, Instant now) { core.Tick(now); });
+    Do(*next, [](raft::EngineCore& core, Instant now) { core.Tick(now); });
   }
   for (Node* node : nodes) node->now = began[node->id] + duration;
 }
@@ -240,7 +240,7 @@ bool World::Campaign(Node& node) {
     if (timers == 0) ReportLosses({&node});
     if (node.core->NextDeadline().is_infinite()) return false;
     node.now = std::max(node.now, node.core->NextDeadline());
-    Do(node, [](raft::Core& core, Instant now) { core.Tick(now); });
+    Do(node, [](raft::EngineCore& core, Instant now) { core.Tick(now); });
     // A new round of one that stands already is a new pre-election, or the step to a candidate.
     if (stands() && (!stood || role != node.core->role())) return true;
     transcript_.Truncate(lines);
@@ -269,7 +269,7 @@ void World::Deliver(Network::Packets::iterator packet) {
 }
 
 void World::Receive(Node& node, const Message& message) {
-  Do(node, [&](raft::Core& core, Instant now) { core.Receive(now, message); });
+  Do(node, [&](raft::EngineCore& core, Instant now) { core.Receive(now, message); });
 }
 
 bool World::Stabilize() {
@@ -297,7 +297,7 @@ bool World::Run(absl::Duration duration) {
     // Messages and disks take no time here, so that all clocks go on together.
     for (Node* node : all) node->now = std::max(node->now, began[node->id] + until);
     if (next == nullptr) return true;
-    Do(*next, [](raft::Core& core, Instant now) { core.Tick(now); });
+    Do(*next, [](raft::EngineCore& core, Instant now) { core.Tick(now); });
   }
   return false;
 }
@@ -307,7 +307,7 @@ bool World::Run(absl::Duration duration) {
 uint64_t World::Read(Node& node) {
   const uint64_t id = ++last_read_;
   referee().OnReadAsked(id);
-  Do(node, [&](raft::Core& core, Instant now) { core.RequestRead(now, id); });
+  Do(node, [&](raft::EngineCore& core, Instant now) { core.RequestRead(now, id); });
   return id;
 }
 
@@ -318,7 +318,7 @@ const absl::StatusOr<Offset>* World::ReadAnswer(uint64_t id) const {
 
 // ---- Effects ------------------------------------------------------------------------------------------
 
-void World::Do(Node& node, const std::function<void(raft::Core&, Instant)>& event) {
+void World::Do(Node& node, const std::function<void(raft::EngineCore&, Instant)>& event) {
   if (!node.running()) return;
   event(*node.core, node.now);
   Absorb(node);

@@ -1,6 +1,6 @@
 // Everything that a scenario moves: nodes, their disks and clocks, the network between them, and the referee.
 //
-// Real cores (raft::Core), driven as in all tests of the core (raft/core_driver.h), in one fixed order, so that a
+// Real cores (raft::EngineCore), driven as in all tests of the core (raft/core_driver.h), in one fixed order, so that a
 // script's output follows from its commands alone. Disks finish what they are given at once, before the next command,
 // unless the script holds them.
 //
@@ -21,8 +21,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "quorate/messages.h"
-#include "quorate/raft/core.h"
 #include "raft/core_driver.h"
+#include "raft/engine_core.h"
 #include "scenarios/network.h"
 #include "scenarios/node.h"
 #include "scenarios/transcript.h"
@@ -84,7 +84,7 @@ class World : public raft::CoreDriver {
   bool Run(absl::Duration duration);
 
   // Any other event on one core. Nothing happens to a node that doesn't run.
-  void Do(Node& node, const std::function<void(raft::Core&, Instant)>& event);
+  void Do(Node& node, const std::function<void(raft::EngineCore&, Instant)>& event);
   uint64_t Read(Node& node);
   // The answer to a read, or null.
   const absl::StatusOr<Offset>* ReadAnswer(uint64_t id) const;

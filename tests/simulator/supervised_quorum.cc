@@ -7,7 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/random_uuid.h"
-#include "quorate/raft/core.h"
+#include "raft/engine_core.h"
 #include "testing/simulator/failure_report.h"
 #include "testing/simulator/message_digest.h"
 
@@ -63,7 +63,7 @@ class SupervisedQuorum::TruncationWatch final : public raft::Observer {
  public:
   TruncationWatch(SupervisedQuorum* quorum, int index) : quorum_(quorum), index_(index) {}
 
-  void OnStep(const raft::Core& core, const raft::Effects& effects) override {
+  void OnStep(const raft::EngineCore& core, const raft::Effects& effects) override {
     Member& member = quorum_->At(index_);
     for (const raft::LogOperation& operation : effects.log) {
       const auto* cut = std::get_if<raft::TruncateLog>(&operation);

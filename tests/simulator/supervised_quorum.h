@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "quorate/quorum_node.h"
-#include "quorate/raft/observer.h"
 #include "quorate/storage_adapters.h"
+#include "raft/observer.h"
 #include "testing/sim_file_system.h"
 #include "testing/simulator/machine.h"
 #include "testing/simulator/network.h"

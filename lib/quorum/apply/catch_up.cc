@@ -12,7 +12,7 @@ bool CatchUp::NeedsSnapshot() const {
 }
 
 bool CatchUp::HasReachedGoal() {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   const Offset applied = feed_.applied_end();
   if (feed_.loading() || NeedsSnapshot()) return false;
   if (core.role() == ReplicaRole::kLeader) return applied > core.epoch_start();
@@ -30,7 +30,7 @@ bool CatchUp::HasReachedGoal() {
 // rests come unevenly.
 bool CatchUp::HasClosedGap() {
   constexpr absl::Duration kCaughtUpRound = absl::Milliseconds(400);
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   if (core.role() == ReplicaRole::kLeader || !goal_.has_value()) return true;
   const Offset committed = std::max(core.backlog().committed, core.high_watermark());
   if (feed_.reached() < std::min(*goal_, committed)) return false;

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "base/invariant.h"
-#include "quorate/raft/observer.h"
+#include "raft/observer.h"
 
 namespace quorate::quorum {
 namespace {
@@ -36,7 +36,7 @@ void CommitFeed::EndReplay() {
 
 // Uncommitted records show that the row goes on. At its end the leader announces the last commit, and nothing rests.
 bool CommitFeed::MayRest() const {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   if (core.role() != ReplicaRole::kFollower || context_.stopping) return false;
   const Offset committed = core.high_watermark();
   return handed_out_ < committed && committed < core.log_end().end && committed - handed_out_ < kRestingRecordsMax &&
@@ -71,7 +71,7 @@ void CommitFeed::TrimTail() {
   static const size_t default_bytes = QuorumOptions().tail_cache_bytes;
   bytes_at_trim_ = handed_out_bytes_;
   Offset end = std::min(std::exchange(handed_out_at_trim_, handed_out_), handed_out_);
-  raft::Core& core = *context_.core;
+  raft::EngineCore& core = *context_.core;
   if (context_.options.tail_cache_bytes != default_bytes || core.voters().size() < 2 || context_.tenancy != nullptr)
     return;
   const Instant fetched_since = context_.Now() + -context_.options.timeouts.fetch;

@@ -37,7 +37,7 @@ bool MayPassForMember(CallKind kind, const absl::Status& error) {
 }  // namespace
 
 absl::Status CheckLeads(const EngineContext& context, Epoch epoch) {
-  const raft::Core& core = *context.core;
+  const raft::EngineCore& core = *context.core;
   if (core.role() == ReplicaRole::kLeader && core.epoch() == epoch) return absl::OkStatus();
   return MakeError(
       Reason::kEpochMismatch, Outcome::kNotApplied,

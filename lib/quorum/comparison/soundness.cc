@@ -17,7 +17,7 @@ namespace quorate::quorum {
 namespace {
 
 bool HasWillingVoter(const EngineContext& context) {
-  const raft::Core& core = *context.core;
+  const raft::EngineCore& core = *context.core;
   return std::ranges::any_of(core.Progress(), [&](const raft::ReplicaProgress& replica) {
     const auto is_it = [&](const Voter& voter) { return voter.key.Matches(replica.key); };
     const bool keeps_up = replica.asleep || replica.last_caught_up > context.Now() + -context.options.timeouts.fetch;
@@ -153,7 +153,7 @@ absl::Status Soundness::Store() {
 // state that differs gives wrong answers, and the barrier has just shown that other voters run.
 absl::Status CheckServesReads(const EngineContext& context) {
   if (!context.is_unsound()) return absl::OkStatus();
-  const raft::Core& core = *context.core;
+  const raft::EngineCore& core = *context.core;
   const bool has_relief = context.flaw == StateFlaw::kDiffers ? core.voters().size() > 1 : HasWillingVoter(context);
   if (core.role() == ReplicaRole::kLeader && !has_relief) return absl::OkStatus();
   StatusDetail detail{.reason = Reason::kNoLeader, .outcome = Outcome::kNotApplied};

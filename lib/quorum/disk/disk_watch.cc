@@ -84,7 +84,7 @@ void DiskWatch::Report() {
   if (room.FetchCredit() == 0) effect = "takes no more records";
   absl::string_view row = room.is_full() ? kKind : "disk_full/near";
   // Every read and write on this member waits for records that it can't take.
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   if (room.FetchCredit() == 0 && core.backlog().committed > core.log_end().end) row = "disk_full/behind";
   context_.problems.Raise(MakeProblem(row, absl::StrCat(room.Text(), ", so this member ", effect),
                                       absl::StrCat("Free space on the disk of ", place_, ", or enlarge it.")));

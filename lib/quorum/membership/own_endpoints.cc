@@ -16,7 +16,7 @@ std::vector<Voter> NewestStoredVoters(const raft::RecoveredState& stored) {
 
 }  // namespace
 
-void ChooseOwnEndpoints(QuorumOwner owner, const raft::RecoveredState& stored, raft::CoreConfig* config) {
+void ChooseOwnEndpoints(QuorumOwner owner, const raft::RecoveredState& stored, raft::EngineConfig* config) {
   if (owner != QuorumOwner::kController && owner != QuorumOwner::kBroker) return;
   std::vector<Endpoint> chosen;
   for (const Endpoint& endpoint : config->advertised_endpoints) {

@@ -9,12 +9,12 @@
 #define QUORATE_QUORUM_MEMBERSHIP_OWN_ENDPOINTS_H_
 
 #include "base/problem_kinds.h"
-#include "quorate/raft/core.h"
+#include "raft/engine_core.h"
 
 namespace quorate::quorum {
 
 // Leaves one of config->advertised_endpoints for each listener. An application's own quorum keeps all.
-void ChooseOwnEndpoints(QuorumOwner owner, const raft::RecoveredState& stored, raft::CoreConfig* config);
+void ChooseOwnEndpoints(QuorumOwner owner, const raft::RecoveredState& stored, raft::EngineConfig* config);
 
 }  // namespace quorate::quorum
 

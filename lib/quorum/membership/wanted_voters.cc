@@ -21,7 +21,9 @@ constexpr absl::Duration kOutdatedListCheckPeriod = absl::Seconds(1);
 // A static voter that has never started has no directory id, and its seat matches any.
 constexpr DirectoryId kNeverSeenDirectory{Uuid(1, 1)};
 
-raft::VoterSet LatestVoterSet(const raft::Core& core) { return raft::VoterSet(core.VotersAsOf(core.log_end().end)); }
+raft::VoterSet LatestVoterSet(const raft::EngineCore& core) {
+  return raft::VoterSet(core.VotersAsOf(core.log_end().end));
+}
 
 std::set<int32_t> NodeIdsOf(const std::vector<Voter>& voters) {
   std::set<int32_t> ids;
@@ -63,7 +65,7 @@ absl::StatusOr<std::string> EncodeSetVotersCall(std::vector<Voter> voters, bool 
   return out;
 }
 
-absl::StatusOr<ReplicaKey> FindVoterToRemove(const raft::Core& core, NodeId id) {
+absl::StatusOr<ReplicaKey> FindVoterToRemove(const raft::EngineCore& core, NodeId id) {
   const raft::VoterSet voters = LatestVoterSet(core);
   if (const Voter* voter = voters.FindById(id))
     return voter->key.directory.is_zero() ? ReplicaKey{id, kNeverSeenDirectory} : voter->key;
@@ -91,7 +93,7 @@ void WantedVoters::Serve(absl::string_view request, absl::Duration timeout, Lead
 }
 
 absl::Status WantedVoters::CheckLeads(Epoch epoch) const {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   if (absl::Status refusal = calls_.Refusal(); !refusal.ok()) return refusal;
   if (core.epoch() != epoch || core.high_watermark() <= core.epoch_start())
     return RefuseMove(Reason::kLeaderNotReady, "the leader was elected just now");
@@ -164,7 +166,7 @@ bool WantedVoters::Serves(Move& move, const ReplicaKey& key) const {
 
 absl::StatusOr<std::optional<VoterChange>> WantedVoters::NextChange(Move& move,
                                                                     const std::vector<Voter>& newcomers) const {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   const raft::VoterSet voters = LatestVoterSet(core);
   const auto removal = [&core](NodeId id) {
     return VoterChange{VoterChange::Kind::kRemove, {*FindVoterToRemove(core, id)}};
@@ -191,7 +193,7 @@ absl::StatusOr<std::optional<VoterChange>> WantedVoters::NextChange(Move& move,
 }
 
 void WantedVoters::Step(Move move) {
-  raft::Core& core = *context_.core;
+  raft::EngineCore& core = *context_.core;
   if (absl::Status leads = CheckLeads(move.epoch); !leads.ok()) return Continue(std::move(move), std::move(leads));
   const absl::StatusOr<std::vector<Voter>> newcomers = FindNewcomers(*move.wanted);
   if (!newcomers.ok()) return Continue(std::move(move), newcomers.status());

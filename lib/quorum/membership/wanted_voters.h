@@ -25,7 +25,7 @@ namespace quorate::quorum {
 absl::StatusOr<std::string> EncodeSetVotersCall(std::vector<Voter> voters, bool dry_run);
 
 // Completes the key of a voter to remove that was named by its id alone.
-absl::StatusOr<ReplicaKey> FindVoterToRemove(const raft::Core& core, NodeId id);
+absl::StatusOr<ReplicaKey> FindVoterToRemove(const raft::EngineCore& core, NodeId id);
 
 class WantedVoters {
  public:

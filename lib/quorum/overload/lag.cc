@@ -30,7 +30,7 @@ bool IsOnStrand(const EngineContext& context) { return QUORATE_INVARIANT(context
 }  // namespace
 
 void Lag::AfterEvents(const CatchUp& catch_up) {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   const bool works = feed_.finished() < core.high_watermark();
   if (works != is_working_ || feed_.reached() != measured_end_) MeasureWork(works);
   own_wait_ = catch_up.LastingLag();

@@ -33,7 +33,7 @@ bool LogHealer::ReadFailed(Offset from) {
 }
 
 Holds LogHealer::Has(LogPosition position) const {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   if (position.end < core.log_start().end) return Holds::kUnknown;
   const bool has = position.end <= core.log_end().end && core.EpochAt(position.end - 1) == position.epoch;
   return has ? Holds::kYes : Holds::kNo;
@@ -116,7 +116,7 @@ void LogHealer::Round() {
 }
 
 void LogHealer::Ask(const LogGap& gap) {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   if (gap.begin < core.log_start().end || gap.end > core.log_end().end) {
     jobs_.try_emplace(gap.begin);
     return;
@@ -194,7 +194,7 @@ void LogHealer::OnPiece(const RepairResponse& response) {
 void LogHealer::Serve(const Message& message, const RepairRequest& request) {
   if (serving_ >= kRepairsQueuedMax) return;
   ++serving_;
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   if (request.snapshot.has_value() && context_.snapshots != nullptr) {
     return ServePiece(message, request, *request.snapshot);
   }
@@ -232,7 +232,7 @@ void LogHealer::ServePiece(const Message& message, const RepairRequest& request,
 void LogHealer::Answer(const Message& message, RepairResponse response) {
   --serving_;
   if (!context_.fault.ok()) return;
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   KeepOwn(&response.batches);  // the log may have been truncated during the read
   const raft::HistoryStatus history = core.history();
   response.history = history.id;

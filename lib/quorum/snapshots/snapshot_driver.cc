@@ -186,7 +186,7 @@ LogPosition SnapshotDriver::NextLogStart() const {
 }
 
 bool SnapshotDriver::FollowerNeedsOldLog() const {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   return std::ranges::any_of(core.Progress(), [&](const raft::ReplicaProgress& replica) {
     return replica.durable_end >= core.log_start().end && replica.durable_end < core.snapshot().end &&
            replica.last_fetch > context_.Now() + -context_.options.timeouts.fetch;
@@ -209,14 +209,14 @@ bool SnapshotDriver::ShortenLog(std::shared_ptr<void> until_done, bool is_urgent
 }
 
 void SnapshotDriver::TrimForHost(bool is_urgent) {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   const bool is_needed = offer_.Pins(core.snapshot()) || (!is_urgent && FollowerNeedsOldLog());
   core.snapshot().end > core.log_start().end && !is_needed ? Cover(core.log_start().end) : EndShortening();
 }
 
 void SnapshotDriver::MakeRoom() {
   const DiskRoom& room = context_.disk_room;
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   if (room.is_full()) offer_.GiveWay();
   // A follower that loses its place in the log needs a checkpoint, which this node may have to refuse.
   const bool follower_lags = FollowerNeedsOldLog();
@@ -432,7 +432,7 @@ void SnapshotDriver::Cover(Offset offset) {
 }
 
 bool SnapshotDriver::MaySkipTo(LogPosition id) const {
-  const raft::Core& core = *context_.core;
+  const raft::EngineCore& core = *context_.core;
   // A leader owes its proposals their results, which a snapshot doesn't have.
   return context_.snapshots != nullptr && MayTakeSnapshot() && core.role() != ReplicaRole::kLeader &&
          !feed_.Applying() && id.end > feed_.applied_end() &&

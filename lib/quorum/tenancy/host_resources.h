@@ -14,7 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/types/span.h"
-#include "quorate/raft/core.h"
+#include "raft/engine_core.h"
 
 namespace quorate::quorum {
 

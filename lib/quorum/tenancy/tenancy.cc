@@ -2,7 +2,7 @@
 
 namespace quorate::quorum {
 
-void ConfigureForHost(Tenancy* tenancy, raft::CoreConfig* config) {
+void ConfigureForHost(Tenancy* tenancy, raft::EngineConfig* config) {
   config->has_one_life = tenancy->assurances().has_one_life;
   config->leads_until = tenancy->assurances().leads_until;
   config->time_lost = [tenancy] { return tenancy->time_lost(); };

@@ -24,7 +24,7 @@ namespace quorate::quorum {
 class Engine;
 struct QuorumMetrics;
 
-// What a host's owner knows of a replica, and its stores can't show. CoreConfig explains the fields.
+// What a host's owner knows of a replica, and its stores can't show. EngineConfig explains the fields.
 struct Assurances {
   bool has_one_life = false;
   Offset leads_until = {};
@@ -57,7 +57,7 @@ class Tenancy {
   // `pending` is the size of the group's other uncommitted proposals. Fails with kOverloaded.
   virtual absl::Status AdmitProposal(size_t bytes, size_t pending) = 0;
   [[nodiscard]] virtual bool is_short_of_memory() const = 0;
-  [[nodiscard]] virtual absl::Duration time_lost() const = 0;  // for CoreConfig
+  [[nodiscard]] virtual absl::Duration time_lost() const = 0;  // for EngineConfig
   // Postpones a deadline of the core by the time that will probably be lost until then.
   [[nodiscard]] virtual Instant Stretch(Instant now, Instant deadline) const = 0;
   // Whether many of the host's groups are committing at once.
@@ -67,7 +67,7 @@ class Tenancy {
   [[nodiscard]] virtual int16_t LevelOfHosts() const = 0;
   // `go` runs on any thread, but not after the engine has stopped its transport.
   virtual void AwaitTurn(NodeId peer, absl::AnyInvocable<void(Turn) &&> go) = 0;
-  // For CoreConfig.
+  // For EngineConfig.
   virtual size_t PushRoom(NodeId peer) = 0;
   [[nodiscard]] virtual bool IsHostDown(NodeId peer) const = 0;
   // As AwaitTurn, for a part of one of the host's budgets.
@@ -76,7 +76,7 @@ class Tenancy {
 };
 
 // Tells a group's core what its host knows. `tenancy` outlives the core.
-void ConfigureForHost(Tenancy* tenancy, raft::CoreConfig* config);
+void ConfigureForHost(Tenancy* tenancy, raft::EngineConfig* config);
 
 }  // namespace quorate::quorum
 

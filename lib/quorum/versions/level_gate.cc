@@ -74,7 +74,7 @@ int16_t LevelGate::Ceiling() const {
 
 // The core appends the note once it has committed a record of its own epoch.
 void LevelGate::NoteGrantedLevel() {
-  raft::Core& core = *context_.core;
+  raft::EngineCore& core = *context_.core;
   if (core.role() != ReplicaRole::kLeader || core.level().latest >= granted_) return;
   if (std::exchange(noted_in_, core.epoch()) == core.epoch()) return;
   core.AgreeOnLevel(granted_);

@@ -25,7 +25,7 @@ bool LacksFirstSchema(const EngineContext& context, const OwnProgram& program, c
 }  // namespace
 
 std::set<NodeId> ComingVoters(const EngineContext& context) {
-  const raft::Core& core = *context.core;
+  const raft::EngineCore& core = *context.core;
   const raft::VoterSet voters(core.VotersAsOf(core.log_end().end));
   const bool is_group = context.tenancy != nullptr;
   std::set<NodeId> coming;

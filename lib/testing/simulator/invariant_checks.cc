@@ -27,7 +27,7 @@ constexpr absl::Duration kGrace = absl::Seconds(1);
 
 }  // namespace
 
-void LeaderChecks::CheckLeading(Replica* replica, const raft::Core& core) {
+void LeaderChecks::CheckLeading(Replica* replica, const raft::EngineCore& core) {
   const std::pair<Epoch, NodeId> followed{core.epoch(), core.leader().id};
   if (followed != replica->followed) {
     replica->followed = followed;
@@ -115,7 +115,7 @@ void LeaderChecks::CheckFenced(const Replica& leader, const Message& message) {
                                       replica->durable.value(), " (F-P11)"));
 }
 
-void ElectionChecks::CheckEpoch(Replica* replica, const raft::Core& core) {
+void ElectionChecks::CheckEpoch(Replica* replica, const raft::EngineCore& core) {
   if (core.epoch() < replica->epoch) {
     evidence_.Fail("I-03", absl::StrCat("node ", replica->node, " went from epoch ", replica->epoch.value(),
                                         " back to ", core.epoch().value()));
@@ -123,7 +123,7 @@ void ElectionChecks::CheckEpoch(Replica* replica, const raft::Core& core) {
   replica->epoch = core.epoch();
 }
 
-void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
+void ElectionChecks::CheckNewLeader(Replica* replica, const raft::EngineCore& core) {
   const Epoch epoch = core.epoch();
   const auto [leader, fresh] = evidence_.leaders.try_emplace(epoch, replica->key);
   if (leader->second != replica->key || (!fresh && replica->leads != epoch)) {
@@ -341,7 +341,7 @@ void DiskChecks::ElectionStatePersisted(int node, const ElectionState& state) {
 
 // ---- Commit checks --------------------------------------------------------------------------------------------------
 
-void CommitChecks::CheckHighWatermark(Replica* replica, const raft::Core& core) {
+void CommitChecks::CheckHighWatermark(Replica* replica, const raft::EngineCore& core) {
   const Offset high = core.high_watermark();
   const Offset before = replica->high_watermark;
   if (high < before || high > core.log_end().end) {
@@ -438,7 +438,7 @@ bool CommitChecks::CommittedIsSafeWithout(const std::set<ReplicaKey>& without) c
 // ---- Membership checks ----------------------------------------------------------------------------------------------
 
 // I-14: checks each change of the voter set on the leader that appends the change.
-void MembershipChecks::NoteVoters(Replica* replica, const raft::Core& core, const Batch& batch) {
+void MembershipChecks::NoteVoters(Replica* replica, const raft::EngineCore& core, const Batch& batch) {
   auto sets = raft::VoterSetsIn(batch);
   if (!sets.ok()) return evidence_.Fail("I-14", absl::StrCat("an unreadable control batch: ", sets.status().message()));
   for (auto& [offset, voters] : *sets) {
@@ -476,7 +476,7 @@ void MembershipChecks::NoteVoters(Replica* replica, const raft::Core& core, cons
 
 // I-14: a new voter must have caught up (M-34). A removed voter may return only at an operator's request
 // (M-36).
-void MembershipChecks::CheckNewVoters(const Replica& leader, const raft::Core& core, const raft::VoterSet& before,
+void MembershipChecks::CheckNewVoters(const Replica& leader, const raft::EngineCore& core, const raft::VoterSet& before,
                                       const raft::VoterSet& after) {
   for (const Voter& voter : after.voters()) {
     if (before.Contains(voter.key)) continue;
@@ -519,7 +519,7 @@ void MembershipChecks::CheckMajoritiesIntersect() {
 }
 
 // I-14: a replica must use the latest voter set in its log.
-void MembershipChecks::CheckVotersInForce(const Replica& replica, const raft::Core& core) {
+void MembershipChecks::CheckVotersInForce(const Replica& replica, const raft::EngineCore& core) {
   const std::vector<Voter>& used = core.voters();
   const std::vector<Voter>& right = replica.voters().voters();
   bool same = used.size() == right.size();

@@ -18,8 +18,8 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/messages.h"
-#include "quorate/raft/core.h"
 #include "quorate/storage.h"
+#include "raft/engine_core.h"
 #include "testing/simulator/history.h"
 #include "testing/simulator/plan.h"
 #include "testing/simulator/scheduler.h"
@@ -66,10 +66,10 @@ struct Replica {
   Offset applied;
   std::optional<Epoch> leads;  // the last epoch in which the replica became the leader
   uint64_t truncations = 0;
-  IncarnationId incarnation;         // from its latest message
-  HistoryId history;                 // likewise
-  uint64_t session = 0;              // the session id of its latest fetch
-  const raft::Core* core = nullptr;  // null before the incarnation's first step, and after it ends
+  IncarnationId incarnation;               // from its latest message
+  HistoryId history;                       // likewise
+  uint64_t session = 0;                    // the session id of its latest fetch
+  const raft::EngineCore* core = nullptr;  // null before the incarnation's first step, and after it ends
   absl::Duration fetch_timeout;
   std::pair<Epoch, NodeId> followed{Epoch(-1), kNoNode};  // the epoch and leader at the last check
   std::map<uint64_t, LogPosition> asked_votes;            // the log end in each recent vote request, by request id
@@ -122,7 +122,7 @@ class LeaderChecks {
  public:
   explicit LeaderChecks(Evidence& evidence) : evidence_(evidence) {}
 
-  void CheckLeading(Replica* replica, const raft::Core& core);
+  void CheckLeading(Replica* replica, const raft::EngineCore& core);
   void NoteLoss(const ReplicaKey& key);
   void Delivers(int node, const Message& message);
   void CheckFenced(const Replica& leader, const Message& message);
@@ -137,8 +137,8 @@ class ElectionChecks {
  public:
   ElectionChecks(Evidence& evidence, LeaderChecks& leading) : evidence_(evidence), leading_(leading) {}
 
-  void CheckEpoch(Replica* replica, const raft::Core& core);
-  void CheckNewLeader(Replica* replica, const raft::Core& core);
+  void CheckEpoch(Replica* replica, const raft::EngineCore& core);
+  void CheckNewLeader(Replica* replica, const raft::EngineCore& core);
   void Sends(int node, const Message& message);
 
  private:
@@ -178,7 +178,7 @@ class CommitChecks {
  public:
   explicit CommitChecks(Evidence& evidence) : evidence_(evidence) {}
 
-  void CheckHighWatermark(Replica* replica, const raft::Core& core);
+  void CheckHighWatermark(Replica* replica, const raft::EngineCore& core);
   // Whether `replica` durably holds everything that was committed, as far as the checker knows.
   [[nodiscard]] bool HoldsCommitted(const Replica& replica) const;
   // Whether a majority of the voters would still hold all committed records if the replicas in `without` were lost.
@@ -200,13 +200,13 @@ class MembershipChecks {
  public:
   explicit MembershipChecks(Evidence& evidence) : evidence_(evidence) {}
 
-  void NoteVoters(Replica* replica, const raft::Core& core, const Batch& batch);
-  void CheckVotersInForce(const Replica& replica, const raft::Core& core);
+  void NoteVoters(Replica* replica, const raft::EngineCore& core, const Batch& batch);
+  void CheckVotersInForce(const Replica& replica, const raft::EngineCore& core);
   // Records that an operator has asked to add this replica as a voter.
   void Asked(const ReplicaKey& key) { asked_.insert(key); }
 
  private:
-  void CheckNewVoters(const Replica& leader, const raft::Core& core, const raft::VoterSet& before,
+  void CheckNewVoters(const Replica& leader, const raft::EngineCore& core, const raft::VoterSet& before,
                       const raft::VoterSet& after);
   void CheckMajoritiesIntersect();
 

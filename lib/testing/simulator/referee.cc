@@ -13,7 +13,9 @@ namespace quorate::testing::simulator {
 class Referee::Watch final : public raft::Observer {
  public:
   Watch(Referee* referee, int node) : referee_(referee), node_(node) {}
-  void OnStep(const raft::Core& core, const raft::Effects& effects) override { referee_->Step(node_, core, effects); }
+  void OnStep(const raft::EngineCore& core, const raft::Effects& effects) override {
+    referee_->Step(node_, core, effects);
+  }
   void OnApplied(Offset end, bool) override { referee_->Applied(node_, end); }
 
  private:
@@ -136,7 +138,7 @@ void Referee::StateDigest(int node, Offset end, uint64_t digest, absl::string_vi
 
 // ---- Steps ---------------------------------------------------------------------------------------------
 
-void Referee::Step(int node, const raft::Core& core, const raft::Effects& effects) {
+void Referee::Step(int node, const raft::EngineCore& core, const raft::Effects& effects) {
   Replica& replica = At(node);
   if (!replica.alive) return;
   replica.core = &core;
@@ -163,7 +165,7 @@ void Referee::Applied(int node, Offset end) {
   replica.applied = end;
 }
 
-void Referee::CheckLogOperations(Replica* replica, const raft::Core& core, const raft::Effects& effects) {
+void Referee::CheckLogOperations(Replica* replica, const raft::EngineCore& core, const raft::Effects& effects) {
   for (const raft::LogOperation& operation : effects.log) {
     if (const auto* append = std::get_if<raft::AppendLog>(&operation)) {
       Append(replica, core, append->batch);
@@ -194,7 +196,7 @@ void Referee::CheckLogOperations(Replica* replica, const raft::Core& core, const
   }
 }
 
-void Referee::Append(Replica* replica, const raft::Core& core, const Batch& batch) {
+void Referee::Append(Replica* replica, const raft::EngineCore& core, const Batch& batch) {
   if (batch.base_offset() != replica->log.end()) {
     return Fail("I-05", absl::StrCat("node ", replica->node, " appends at offset ", batch.base_offset().value(),
                                      ", its log ends at ", replica->log.end().value()));
@@ -204,7 +206,7 @@ void Referee::Append(Replica* replica, const raft::Core& core, const Batch& batc
   if (core.role() == ReplicaRole::kLeader && evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kAppends);
 }
 
-void Referee::CheckPositions(const Replica& replica, const raft::Core& core) {
+void Referee::CheckPositions(const Replica& replica, const raft::EngineCore& core) {
   const Offset start = core.log_start().end;
   const Offset snapshot = core.snapshot().end;
   const Offset high = core.high_watermark();

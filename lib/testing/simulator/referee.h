@@ -25,8 +25,8 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "quorate/raft/observer.h"
 #include "quorate/storage.h"
+#include "raft/observer.h"
 #include "testing/simulator/invariant_checks.h"
 
 namespace quorate::testing::simulator {
@@ -117,13 +117,13 @@ class Referee {
   class Watch;
   friend class Watch;
 
-  void Step(int node, const raft::Core& core, const raft::Effects& effects);
+  void Step(int node, const raft::EngineCore& core, const raft::Effects& effects);
   void Applied(int node, Offset end);
 
-  void CheckLogOperations(Replica* replica, const raft::Core& core, const raft::Effects& effects);
-  void Append(Replica* replica, const raft::Core& core, const Batch& batch);
+  void CheckLogOperations(Replica* replica, const raft::EngineCore& core, const raft::Effects& effects);
+  void Append(Replica* replica, const raft::EngineCore& core, const Batch& batch);
   void Reset(Replica* replica, Offset start);
-  void CheckPositions(const Replica& replica, const raft::Core& core);
+  void CheckPositions(const Replica& replica, const raft::EngineCore& core);
 
   Evidence evidence_;
   LeaderChecks leading_{evidence_};

@@ -52,7 +52,7 @@ ReplicaList MetadataLedger::TakeLossyWinners(const PartitionId& id, const Metada
   return winners;
 }
 
-void MetadataWatch::OnStep(const raft::Core& core, const raft::Effects& effects) {
+void MetadataWatch::OnStep(const raft::EngineCore& core, const raft::Effects& effects) {
   state_.log_start = core.log_start().end;
   state_.log_end = core.log_end().end;
   Offset kept = state_.log_end;

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "quorate/metadata.h"
-#include "quorate/raft/observer.h"
+#include "raft/observer.h"
 #include "simulator/cluster/report.h"
 
 namespace quorate::cluster_simulator {
@@ -56,7 +56,7 @@ class MetadataWatch final : public raft::Observer {
 
   MetadataWatch(int node, MetadataLedger* ledger, Report* report) : node_(node), ledger_(ledger), report_(report) {}
 
-  void OnStep(const raft::Core& core, const raft::Effects& effects) override;
+  void OnStep(const raft::EngineCore& core, const raft::Effects& effects) override;
   State& state() { return state_; }
 
  private:
