@@ -546,6 +546,11 @@ void CoreImpl::Resign(Instant now, bool shutting_down) {
 
 absl::StatusOr<Offset> CoreImpl::Propose(Instant now, absl::Span<const absl::string_view> records, int64_t wall_ms) {
   Begin(now);
+  // A restarted replica takes data for the proof that the founding batch is committed (History::Start).
+  if (state_.As<Leader>() != nullptr && protocol_.history.IsFounding()) {
+    return MakeError(Reason::kLeaderNotReady, Outcome::kNotApplied,
+                     "the quorum's first batch isn't committed yet: propose once holds_proposals() is false");
+  }
   return protocol_.leading.Propose(BatchKind::kData, records, wall_ms);
 }
 

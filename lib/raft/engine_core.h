@@ -33,8 +33,8 @@ struct EngineConfig : CoreConfig {
   bool has_surviving_state = false;
   // With state_precedes_log: the last epoch of the quorum that the state comes from. A founding begins far above it.
   Epoch state_epoch = {};
-  // With state_precedes_log: a checksum of the backup that the state comes from, or 0. Once all
-  // others answer that they are empty, this replica founds the quorum alone, and they join it.
+  // With state_precedes_log: a checksum of the backup that the state comes from, or 0. Once all others answer that they
+  // are empty, this replica founds the quorum alone, and they join it.
   uint64_t backup = 0;
   // With links_are_monitored. The bytes of records that one push to this peer may have. After 0, the driver must call
   // TakeEffects once there is room. Null: any.

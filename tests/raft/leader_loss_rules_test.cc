@@ -101,8 +101,8 @@ TEST_CASE("F-P06: a leader that was paused resigns before it accepts anything") 
 TEST_CASE("a leader whose own disk hangs hands over, though the followers hear it") {
   OneCore one;
   Lead(one);
+  CommitFounding(one);
   REQUIRE(Propose(one, "never synced").ok());
-  one.Request(2, one.Fetch(0, 0));
   for (int i = 0; i < 8; ++i) {
     one.Request(2, one.Fetch(4, 4));
     one.Wait(absl::Milliseconds(99));
@@ -114,7 +114,7 @@ TEST_CASE("F-D12: a leader whose disk is slow leads on while nobody else is fast
   OneCore one;
   Lead(one);
   one.Respond(2, BeginEpochResponse{PeerError::kNone, Epoch(1), {}});
-  one.Request(2, one.Fetch(0, 0));
+  CommitFounding(one);
   REQUIRE(Propose(one, "stored nowhere").ok());
   for (int i = 0; i < 20; ++i) {
     one.Request(2, one.Fetch(4, 3));

@@ -23,6 +23,14 @@ inline void Lead(OneCore& one) {
   REQUIRE(one.core->log_end().end == Offset(3));
 }
 
+// After Lead: node 2 fetches the first batch in its session 1, so that the leader takes proposals.
+inline void CommitFounding(OneCore& one) {
+  one.Request(2, one.Fetch(0, 0));
+  one.Request(2, one.Fetch(3, 3));
+  one.Store();
+  REQUIRE_FALSE(one.core->holds_proposals());
+}
+
 }  // namespace quorate::raft
 
 #endif  // QUORATE_TESTS_RAFT_LEADING_CORE_H_

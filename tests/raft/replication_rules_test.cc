@@ -210,11 +210,21 @@ TEST_CASE("M-25: another epoch at a committed offset halts the node") {
   CHECK(one.halt.has_value());
 }
 
+TEST_CASE("M-45: a founder takes no data before its first batch is committed") {
+  OneCore one;
+  Lead(one);
+  CHECK(one.core->holds_proposals());
+  CHECK(ReasonOf(Propose(one, "early")) == Reason::kLeaderNotReady);
+  CHECK(one.core->log_end().end == Offset(3));
+  CommitFounding(one);
+  CHECK(Propose(one, "in time").ok());
+}
+
 TEST_CASE("M-20: a lower fetch offset in a new session is accepted, and the larger one doesn't count any more") {
   OneCore one;
   Lead(one);
+  CommitFounding(one);
   REQUIRE(Propose(one, "a").ok());
-  one.Request(2, one.Fetch(0, 0, 1));
   one.Request(2, one.Fetch(4, 3, 1));  // received to 4, durable to 3
   one.sent.clear();
   one.Request(2, one.Fetch(3, 3, 2));  // what wasn't synced is gone

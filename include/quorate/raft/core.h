@@ -252,7 +252,8 @@ class Core {
   virtual void LogDurable(Instant now, Offset durable_end, uint64_t generation) = 0;
   virtual void LogRead(Instant now, uint64_t id, absl::StatusOr<std::vector<Batch>> batches) = 0;
   // Appends one batch of records, in this node's epoch. Returns its base offset. Refuses with
-  // kNotLeader (and a hint), kTooLarge. `wall_ms` is only recorded.
+  // kNotLeader (and a hint), kTooLarge, and with kLeaderNotReady until a new quorum's first batch is committed.
+  // `wall_ms` is only recorded.
   virtual absl::StatusOr<Offset> Propose(Instant now, absl::Span<const absl::string_view> records, int64_t wall_ms) = 0;
   // A linearizable read; the answer comes as Effects::reads with this id, exactly once (also when it
   // fails). Any role. `id` is the caller's, unique.
