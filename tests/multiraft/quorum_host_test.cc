@@ -181,7 +181,9 @@ TEST_CASE("M-161: a group's validate that hangs holds neither its reads nor its 
   };
   await_refusal("bad", "no write");
   const int leader = await_refusal("write hang", "before validate had returned");
-  CHECK(ReadBarrierAndWait(*hosts.running.at(leader)->Find(Shard(0))->node, absl::Seconds(30)).ok());
+  CHECK(Await<absl::StatusOr<Offset>>([&](auto done) {
+          hosts.running.at(leader)->Find(Shard(0))->node->ReadBarrier(absl::Seconds(30), std::move(done));
+        }).ok());
   returns = true;
   hosts.Write(0, "after");
 }
@@ -242,7 +244,7 @@ TEST_CASE("A sleeping follower's write outlasts the leader's host", "[multiraft]
 }
 
 TEST_CASE("Groups keep a held level, and rise once the hold ends and every host has connected", "[multiraft]") {
-  Hosts hosts(1, {.host = {.level_max = kQuorumLevelMin}});
+  Hosts hosts(1, {.host = {.level_max = GENERATE(1, int{kQuorumLevelMin})}});
   REQUIRE(hosts.host(1).CreateGroup(Shard(1), *ParseMembers(hosts.Members(1))).ok());
   for (const int group : {0, 1}) hosts.Write(group, "a");
   CHECK(hosts.host(1).Describe().level == kQuorumLevelMin);

@@ -13,6 +13,7 @@
 #include "cluster/requests/methods.h"
 #include "cluster/server/rpc_replica_channel.h"
 #include "node/records_fixture.h"
+#include "transport/in_process.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
 #include "wire/messages/fetch.h"
@@ -32,14 +33,14 @@ class GuardedCluster : public RecordsCluster {
       options.broker.offsets_topic_partitions = options.broker.transaction_log_partitions = 1;
     });
     StartAll();
-    REQUIRE(Await([this] { return Image(1)->quorate_version() >= kQuorateVersionSecurity; }));
+    REQUIRE(Await([this] { return Image(1)->quorate_version() == kQuorateVersionMax; }));
     for (const char* topic : {"open", "secret"}) REQUIRE(Create(1, topic, 1, 3).ok());
     AwaitImages();
   }
 
   absl::StatusOr<std::string> CallAs(const std::string& user, const Endpoint& to, absl::string_view method,
                                      std::string payload) {
-    const std::unique_ptr<RpcClient> client = network().MakeRpcClientAs("User:" + user);
+    const std::unique_ptr<RpcClient> client = transport::MakeRpcClientAs(network(), "User:" + user);
     std::optional<absl::StatusOr<std::string>> response;
     client->Call(to, method, std::move(payload), absl::Seconds(20),
                  [&](absl::StatusOr<std::string> bytes) { response = std::move(bytes); });
