@@ -6,7 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "base/crc32c.h"
 #include "storage/fixtures.h"
 #include "support/catch.h"
 
@@ -43,6 +45,51 @@ SimDisk DiskWithVotes(bool mirrored) {
 absl::StatusOr<std::optional<ElectionState>> LoadFrom(Machine& machine) {
   if (absl::Status status = machine.OpenDirectory(); !status.ok()) return status;
   return machine.LoadElection();
+}
+
+TEST_CASE("the bytes of an election state keep their layout, and any change is noticed") {
+  const ElectionState state{Epoch(7),
+                            {NodeId(2), DirectoryId(Uuid(3, 4))},
+                            NodeId(5),
+                            {HistoryId(Uuid(6, 7)),
+                             HistoryId(Uuid(8, 9)),
+                             true,
+                             false,
+                             true,
+                             {Epoch(10), Offset(11)},
+                             12,
+                             true,
+                             Epoch(13),
+                             14}};
+  const std::string bytes = ElectionStateToBytes(state);
+  CHECK(absl::BytesToHexString(bytes.substr(4)) ==
+        "07000000020000000300000000000000040000000000000005000000"
+        "0600000000000000070000000000000008000000000000000900000000000000"
+        "0100010a0000000b000000000000000c000000010d0000000e000000");
+  CHECK(ElectionStateFromBytes(bytes).value() == state);
+  for (size_t at = 0; at < bytes.size(); ++at) {
+    std::string changed = bytes;
+    changed[at] ^= 1;
+    CHECK(ReasonOf(ElectionStateFromBytes(changed).status()) == Reason::kCorruption);
+    CHECK(ReasonOf(ElectionStateFromBytes(bytes.substr(0, at)).status()) == Reason::kCorruption);
+  }
+  std::string later = bytes + "a field of a later release";
+  WriteLittleEndian(Crc32c(later.substr(4)), later.data());
+  CHECK(ElectionStateFromBytes(later).value() == state);
+}
+
+TEST_CASE("the file store writes nothing for bytes that are no election state") {
+  Machine machine;
+  REQUIRE(machine.Format().ok());
+  REQUIRE(machine.OpenDirectory().ok());
+  REQUIRE(machine.LoadElection().ok());
+  REQUIRE(machine.StoreElection(Vote(1)).ok());
+  absl::Status stored;
+  machine.elections->Store("nonsense", [&stored](absl::Status status) { stored = std::move(status); });
+  machine.executor.RunUntilIdle();
+  CHECK(ReasonOf(stored) == Reason::kCorruption);
+  machine.elections.reset();
+  CHECK(machine.LoadElection().value() == Vote(1));
 }
 
 TEST_CASE("any damage to one slot is repaired from the other, and the vote is kept (F-D04, R-02)", "[slow]") {
