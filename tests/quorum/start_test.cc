@@ -129,6 +129,10 @@ struct Follower {
 
 TEST_CASE("a connection that stands before the node has started is known: its break is noticed", "[quorum][node]") {
   Follower one;
+  // An empty replica wouldn't campaign.
+  const auto batch = Batch::Make({Offset(0), Epoch(1), BatchKind::kData, one.cluster_id.value().low(), 0}, {"5"});
+  one.transport->Push(one.leader, Epoch(1), {batch.value()}, Offset(1));
+  one.executor.RunUntilIdle();
   one.transport->Break(one.leader.id);
   one.executor.RunUntilIdle();
   CHECK(one.node->Describe().role == ReplicaRole::kProspective);
