@@ -21,13 +21,13 @@ CoreTrio::CoreTrio() {
     voters.push_back({member.key, {{"CONTROLLER", "host", static_cast<uint16_t>(9001 + i)}}, 0, 1});
   }
   for (Member& member : members_) {
-    raft::CoreConfig config;
+    raft::EngineConfig config;
     config.cluster_id = kCluster;
     config.self = member.key;
     config.incarnation = member.incarnation;
     config.initial_voters = voters;
     config.tail_cache_bytes = 1u << 20;
-    member.core = raft::Core::Make(std::move(config), raft::RecoveredState(), &random_);
+    member.core = raft::EngineCore::Make(std::move(config), raft::RecoveredState(), &random_);
   }
 }
 
@@ -98,11 +98,12 @@ Message CoreTrio::Between(int from, int to, MessageBody body) const {
   message.request_incarnation = sender.incarnation;
   message.request_id = 1;
   message.body = std::move(body);
+  message.standing = {.history = sender.core->history().id, .bound = true};
   return message;
 }
 
 void CoreTrio::Do(size_t member) {
-  raft::Core& core = *members_[member].core;
+  raft::EngineCore& core = *members_[member].core;
   while (true) {
     raft::Effects effects = core.TakeEffects();
     if (effects.halt.has_value()) failure_ = *effects.halt;

@@ -18,11 +18,13 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "base/invariant.h"
+#include "base/message_kinds.h"
 #include "base/prefetch.h"
 #include "base/simulation.h"
 #include "base/voter_check.h"
 #include "quorate/status.h"
 #include "raft/core_state.h"
+#include "raft/engine_core.h"
 #include "raft/epoch_gaps.h"
 #include "raft/protocol.h"
 #include "raft/roles.h"
@@ -33,9 +35,9 @@ namespace quorate::raft {
 // The façade of the core: events come in, due timers run first, the parts of the protocol (protocol.h) handle them, and
 // effects go out.
 
-class CoreImpl final : public Core {
+class CoreImpl final : public EngineCore {
  public:
-  CoreImpl(CoreConfig config, RecoveredState recovered, Random* random);
+  CoreImpl(EngineConfig config, RecoveredState recovered, Random* random);
 
   void Start(Instant now) override;
   void Tick(Instant now) override;
@@ -145,7 +147,7 @@ class CoreImpl final : public Core {
   // A lagging host takes back a part of each heartbeat's time, which is less than this.
   static constexpr absl::Duration kStandstillMax = absl::Milliseconds(250);
 
-  // The core's own time lags the driver's by CoreConfig::time_lost.
+  // The core's own time lags the driver's by EngineConfig::time_lost.
   Instant OwnTime(Instant now);
   std::optional<Instant> ForDriver(std::optional<Instant> own) const;
   Instant OwnDeadline() const;
@@ -155,6 +157,7 @@ class CoreImpl final : public Core {
   void RunTimers();
   bool IsForUs(const Message& message) const;
   bool HaltIfLeftBehind(const Message& message);
+  void HearOfRepair(const Message& message);
   void PriorityChanged(absl::Duration relief_in);
   void UpdatePeers();
   Peers::Addresses WantedPeers() const;
@@ -164,7 +167,7 @@ class CoreImpl final : public Core {
   CoreState state_;
   Roles roles_{state_, protocol_};
   Protocol protocol_{state_, roles_};
-  absl::Duration lost_;           // CoreConfig::time_lost at the last event, without `lost_too_late_`
+  absl::Duration lost_;           // EngineConfig::time_lost at the last event, without `lost_too_late_`
   absl::Duration lost_too_late_;  // what the core had counted before it was reported as lost
   RoundTrips round_trips_;
 
@@ -180,11 +183,15 @@ class CoreImpl final : public Core {
 };
 
 std::unique_ptr<Core> Core::Make(CoreConfig config, RecoveredState recovered, Random* random) {
+  return EngineCore::Make({std::move(config)}, std::move(recovered), random);
+}
+
+std::unique_ptr<EngineCore> EngineCore::Make(EngineConfig config, RecoveredState recovered, Random* random) {
   if (random == nullptr) return nullptr;
   return std::make_unique<CoreImpl>(std::move(config), std::move(recovered), random);
 }
 
-CoreImpl::CoreImpl(CoreConfig config, RecoveredState recovered, Random* random)
+CoreImpl::CoreImpl(EngineConfig config, RecoveredState recovered, Random* random)
     : state_(std::move(config), recovered, random) {
   if (recovered.snapshot.has_value()) {
     protocol_.snapshots.ReplaceAll(recovered.snapshot->info);
@@ -217,11 +224,9 @@ void CoreImpl::Start(Instant now) {
   if (led) QUORATE_MARK("C-19");
   if (state_.log.end().epoch > state_.epoch) roles_.EnterEpoch(state_.log.end().epoch, ReplicaKey(), LeaderInfo());
   roles_.BecomeUnattached(state_.epoch);
-  if (state_.config.keeps_history) {
-    UpdatePeers();
-    protocol_.founding.Step();
-    state_.effects.history_changed = true;
-  }
+  UpdatePeers();
+  protocol_.founding.Step();
+  state_.effects.history_changed = true;
   if (protocol_.candidacy.MayLead() && state_.voters_in_force().IsSoleVoter(state_.config.self)) {
     if (state_.lost_records.Lacks(state_.log.end())) {
       return roles_.HaltWith(
@@ -319,23 +324,23 @@ bool CoreImpl::IsForUs(const Message& message) const {
   if (message.from.id == state_.config.self.id || message.from.id < NodeId(0)) return false;  // F-N11
   // A directory that isn't recorded matches any, so its sender would be counted as whichever voter has that id (F-D16).
   if (message.from.directory.is_zero()) return false;
-  const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
+  const int64_t epoch = EpochOfMessage(message).value();
   // Each restore and recovery skips epochs, so a newcomer may be any distance behind.
-  if (state_.log_is_empty() && message.standing.has_value() && epoch <= kJoinableEpochMax) return true;
+  if (state_.log_is_empty() && epoch <= kJoinableEpochMax) return true;
   return epoch - state_.epoch.value() <= kEpochJumpMax;
 }
 
 void CoreImpl::Receive(Instant now, const Message& message) {
   if (!Begin(now) || !IsForUs(message) || protocol_.committed.is_halting()) return;
-  if (HaltIfLeftBehind(message)) return;
+  if (std::holds_alternative<RepairQuestion>(message.body)) return HearOfRepair(message);
+  // Without a standing, no rule could tell whether the sender has lost its disk, or belongs to another history.
+  if (!message.standing.has_value() || HaltIfLeftBehind(message)) return;
   const bool answers_us = message.IsResponse() && message.request_incarnation == state_.config.incarnation;
   if (answers_us && round_trips_.Answered(state_.now, message)) FitTimeouts();
-  if (state_.config.keeps_history) {
-    if (protocol_.founding.Disregards(message)) return;
-    const bool counts = protocol_.history.Screen(message);
-    if (state_.stored.blank) protocol_.founding.Step();
-    if (!counts) return;
-  }
+  if (protocol_.founding.Disregards(message)) return;
+  const bool counts = protocol_.history.Screen(message);
+  if (state_.stored.blank) protocol_.founding.Step();
+  if (!counts) return;
   state_.leader.Spoke(state_.now, message.from.id, message.from_incarnation);
   if (message.IsResponse()) {
     // F-N08: an answer to a previous life of ours, or to somebody else.
@@ -343,6 +348,13 @@ void CoreImpl::Receive(Instant now, const Message& message) {
   }
   if (state_.config.links_are_monitored) protocol_.sleeping.On(message);
   protocol_.Deliver(message);
+}
+
+// A member that asks for a copy has no core yet, and so no standing. But it has had records.
+void CoreImpl::HearOfRepair(const Message& message) {
+  if (!state_.stored.blank || state_.is_restoring() || protocol_.founding.Disregards(message)) return;
+  protocol_.history.HearOfHistory();
+  protocol_.founding.Step();
 }
 
 void CoreImpl::ReceiveResponsePart(Instant now, NodeId from, IncarnationId process, size_t bytes) {
@@ -356,10 +368,10 @@ void CoreImpl::ReceiveResponsePart(Instant now, NodeId from, IncarnationId proce
 }
 
 bool CoreImpl::HaltIfLeftBehind(const Message& message) {
-  const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
+  const int64_t epoch = EpochOfMessage(message).value();
   if (epoch - state_.epoch.value() < kLeftBehindEpochGap || state_.log.end_offset() == Offset(0)) return false;
   // Restores skip epochs too, and their histories merely conflict with this one (M-45).
-  const Standing peer = message.standing.value_or(Standing());
+  const Standing& peer = *message.standing;
   if (state_.is_bound() && peer.bound && peer.history != state_.history() &&
       OriginOf(peer.history) == HistoryOrigin::kFounded)
     return false;
@@ -534,6 +546,11 @@ void CoreImpl::Resign(Instant now, bool shutting_down) {
 
 absl::StatusOr<Offset> CoreImpl::Propose(Instant now, absl::Span<const absl::string_view> records, int64_t wall_ms) {
   Begin(now);
+  // A restarted replica takes data for the proof that the founding batch is committed (History::Start).
+  if (state_.As<Leader>() != nullptr && protocol_.history.IsFounding()) {
+    return MakeError(Reason::kLeaderNotReady, Outcome::kNotApplied,
+                     "the quorum's first batch isn't committed yet: propose once holds_proposals() is false");
+  }
   return protocol_.leading.Propose(BatchKind::kData, records, wall_ms);
 }
 
@@ -562,12 +579,10 @@ void CoreImpl::TransferLeadership(Instant now, uint64_t id, std::optional<NodeId
 
 Effects CoreImpl::TakeEffects() {
   if (state_.life != Life::kHalted) {
-    if (state_.config.keeps_history) {
-      if (Leader* role = state_.As<Leader>()) protocol_.leading.StepReadmissions(*role);
-      protocol_.history.Settle();
-      const Seat seat = protocol_.joining.seat();
-      state_.effects.history_changed |= std::exchange(seat_, seat) != seat;
-    }
+    if (Leader* role = state_.As<Leader>()) protocol_.leading.StepReadmissions(*role);
+    protocol_.history.Settle();
+    const Seat seat = protocol_.joining.seat();
+    state_.effects.history_changed |= std::exchange(seat_, seat) != seat;
     if (Leader* role = state_.As<Leader>()) protocol_.membership.StepVoterChange(*role);
     protocol_.transfers.StepTransfer();
     // Reads, pushes and peers are settled here and not in each event: what several events brought leaves together.
@@ -610,7 +625,7 @@ void CoreImpl::UpdatePeers() {
 }
 
 void CoreImpl::TimeRequests() {
-  // A host slows its cores' time down instead (CoreConfig::time_lost).
+  // A host slows its cores' time down instead (EngineConfig::time_lost).
   if (!state_.config.timeouts.grow_with_round_trip || state_.config.links_are_monitored) return;
   for (const Message& message : state_.effects.send) round_trips_.Sent(state_.now, message);
 }
@@ -647,10 +662,8 @@ Peers::Addresses CoreImpl::WantedPeers() const {
 
 std::string CoreImpl::missing_records() const {
   std::vector<std::string> reasons = {protocol_.history.DescribeConflict(), protocol_.founding.Describe(),
-                                      protocol_.history.DescribeBlankVoters()};
-  if (!state_.config.keeps_history || state_.lost_records.Lacks(state_.log.end())) {
-    reasons.push_back(state_.lost_records.Describe(state_.log.end(), state_.epoch));
-  }
+                                      protocol_.history.DescribeBlankVoters(),
+                                      state_.lost_records.Describe(state_.log.end())};
   std::erase(reasons, "");
   return absl::StrJoin(reasons, "; ");
 }
@@ -666,7 +679,7 @@ HistoryStatus CoreImpl::history() const {
   const std::string node = absl::StrCat("node ", state_.config.self.id.value(), " ");
   if (state_.stored.blank || protocol_.history.on_disk().blank) {
     status.not_ready = node + "started empty, and hasn't caught up with a leader yet";
-  } else if (state_.config.keeps_history && protocol_.joining.seat() != Seat::kSettled) {
+  } else if (protocol_.joining.seat() != Seat::kSettled) {
     status.not_ready = node + protocol_.joining.DescribeWait();
     status.removed = protocol_.joining.seat() == Seat::kRemoved;
   } else if (state_.voters_in_force().notes().awaits_majority) {

@@ -15,7 +15,7 @@ uint32_t DigestOfIds(const VoterSet& voters) {
 
 }  // namespace
 
-CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* source)
+CoreState::CoreState(EngineConfig core_config, const RecoveredState& recovered, Random* source)
     : config(std::move(core_config)),
       timing(config.timeouts, source),
       random(source),
@@ -26,7 +26,6 @@ CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Ra
       lost_records(recovered),
       leader(config.self.id, timing) {
   if (config.links_are_monitored && log_is_empty()) founders[config.self.id] = config.self.directory;
-  if (!config.keeps_history) return;
   if (recovered.election.has_value()) stored = recovered.election->standing;
   outbox.StampWith([this] { return standing(); });
 }

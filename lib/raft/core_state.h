@@ -19,9 +19,9 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "quorate/messages.h"
-#include "quorate/raft/core.h"
 #include "quorate/status.h"
 #include "raft/disk_wait.h"
+#include "raft/engine_core.h"
 #include "raft/leader_watch.h"
 #include "raft/lost_records.h"
 #include "raft/outbox.h"
@@ -38,7 +38,7 @@ namespace quorate::raft {
 enum class Life : uint8_t { kNew, kRuns, kHalted };
 
 struct CoreState {
-  CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* source);
+  CoreState(EngineConfig core_config, const RecoveredState& recovered, Random* source);
 
   // ---- The role ----
   // Returns the current role if its type is R, and otherwise null. A halted replica has no role.
@@ -111,7 +111,7 @@ struct CoreState {
   }
   void Reply(const Message& request, MessageBody body) { outbox.Answer(Asker::Of(request), std::move(body)); }
 
-  const CoreConfig config;
+  const EngineConfig config;
   Timing timing;
   Random* const random;
   const uint32_t initial_voters_digest;
@@ -128,7 +128,7 @@ struct CoreState {
   ReplicaKey voted_for;
   Offset high_watermark;
   LostRecords lost_records;
-  StoredStanding stored;  // all false and zero unless config.keeps_history
+  StoredStanding stored;
   // M-204. It stands in for stored.founding, and ends with the process, so that no copy of the disk has it.
   HistoryId late_founding;
   bool may_found = false;  // FoundingSurvey's verdict
@@ -141,7 +141,7 @@ struct CoreState {
   Role role;
   LeaderWatch leader;  // the leader of `epoch`; a Prospective replica keeps its last leader here
   ReceiveWindow window;
-  bool disk_is_full = false;  // see Core::SetDiskRoom
+  bool disk_is_full = false;  // see EngineCore::SetDiskRoom
   uint32_t disk_credit_bytes = UINT32_MAX;
   Peers peers;
 };

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "raft/history.h"
-#include "raft/probes.h"
 
 namespace quorate::raft {
 
@@ -56,7 +55,7 @@ void FoundingSurvey::AskAll() {
       question = {address, state_.outbox.NewRequestId()};
       if (state_.config.links_are_monitored) continue;  // PeerConnected follows, and asks
     }
-    SendProbe(state_.outbox, FoundingQuestion{peer, question.request_id});
+    state_.outbox.Ask(ReplicaKey{peer}, question.request_id, FoundingQuestion());
   }
 }
 
@@ -65,18 +64,14 @@ void FoundingSurvey::PeerConnected(NodeId peer) {
   if (question == questions_.end()) return;
   // A host answers for a deleted replica, and then says that it is gone. Each answer thus looks like a new connection.
   if (state_.config.links_are_monitored && question->second.answer == Answer::kHeardOfHistory) return;
-  SendProbe(state_.outbox, FoundingQuestion{peer, question->second.request_id});
+  state_.outbox.Ask(ReplicaKey{peer}, question->second.request_id, FoundingQuestion());
 }
 
-void FoundingSurvey::On(const Message& message, const ProbeResponse& response) {
+void FoundingSurvey::OnAnswer(const Message& message) {
   for (auto& [peer, question] : questions_) {
     if (question.request_id != message.request_id) continue;
     if (state_.config.links_are_monitored) state_.founders[message.from.id] = message.from.directory;
-    if (!message.standing.has_value()) {
-      question.answer = response.epoch == Epoch(0) ? Answer::kEmpty : Answer::kUnsure;
-    } else {
-      question.answer = Judge(peer, *message.standing);
-    }
+    question.answer = Judge(peer, *message.standing);
     return Step();
   }
 }
@@ -108,7 +103,7 @@ void FoundingSurvey::ChooseFounders() {
 
 // Nothing can be recovered from an observer without a disk. It halts at the new history, and its next process joins.
 bool FoundingSurvey::Disregards(const Message& message) const {
-  return state_.config.observers_keep_data && message.from.id >= CoreConfig::kDisklessIdMin && Runs() &&
+  return state_.config.observers_keep_data && message.from.id >= EngineConfig::kDisklessIdMin && Runs() &&
          std::ranges::all_of(questions_, [](const auto& each) { return each.second.answer == Answer::kEmpty; });
 }
 
@@ -122,16 +117,13 @@ bool FoundingSurvey::Decide() {
   }
   size_t voters = 1;
   bool all_empty = true;
-  bool all_answered = true;
   for (const auto& [peer, question] : questions_) {
     if (question.answer > Answer::kEmpty) return false;
     all_empty = all_empty && question.answer == Answer::kEmpty;
-    all_answered = all_answered && question.answer != Answer::kNone;
     if (peer > kNoNode && question.answer != Answer::kNone) ++voters;
   }
   if (all_empty) return true;
-  if (state_.is_restoring()) return false;
-  if (!AwaitsOnlyVoters() && !all_answered) return false;
+  if (state_.is_restoring() || !AwaitsOnlyVoters()) return false;
   const size_t listed = state_.voters_in_force().size();
   if (voters < (state_.config.founding == Founding::kMajority ? MajorityOf(listed) : listed)) return false;
   absl::Duration wait = state_.timing.FoundingWait();

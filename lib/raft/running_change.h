@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -79,9 +78,6 @@ class CatchUp {
   int rounds_ = 0;
 };
 
-// The peer id of an endpoint that is being probed: far below those of bootstrap servers.
-inline constexpr NodeId kProbePeer{std::numeric_limits<int32_t>::min()};
-
 // A call on this node that waits for the end of a change, or, with `peer`, a replica that asked for it.
 struct ChangeAsker {
   uint64_t id = 0;
@@ -105,7 +101,7 @@ struct RunningChange {
   VoterChange change;
   PendingVoterChange::Phase phase = PendingVoterChange::Phase::kProbing;
   std::vector<ChangeAsker> askers;
-  bool is_held = false;  // its record waits only for Core::HoldControlRecords, or for the commit of new notes
+  bool is_held = false;  // its record waits only for EngineCore::HoldControlRecords, or for the commit of new notes
   // Probing.
   uint64_t probe_id = 0;
   Instant probe_resend_at;

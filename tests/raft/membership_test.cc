@@ -207,10 +207,10 @@ TEST_CASE("the deadline ends the waiting: before the record nothing happens, beh
 TEST_CASE("a leader that loses its place answers each asker once, with what it can know") {
   Grown c(Options(3, 1));
   const int leader = c.Leader();
-  c.filter = [](const Message& m) { return !std::holds_alternative<ProbeRequest>(m.body); };
+  c.filter = [](const Message& m) { return !std::holds_alternative<EndpointCheck>(m.body); };
   const uint64_t early = c.Change(leader, c.AddOf(4));
   const uint64_t joined = c.Change(leader, c.AddOf(4));
-  c.Do(leader, [](Core& core, Instant now) { core.Resign(now, false); });
+  c.Do(leader, [](EngineCore& core, Instant now) { core.Resign(now, false); });
   for (uint64_t id : {early, joined}) {
     CHECK(ReasonOf(Await(c, id)) == Reason::kLeadershipLost);
     CHECK(OutcomeOf(Await(c, id)) == Outcome::kNotApplied);
@@ -220,7 +220,7 @@ TEST_CASE("a leader that loses its place answers each asker once, with what it c
   const int next = c.Leader();
   for (int id = 1; id <= 3; ++id) c.disks().HoldDisk(id, true);
   const uint64_t late = c.Change(next, c.RemoveOf(next));
-  c.Do(next, [](Core& core, Instant now) { core.Resign(now, false); });
+  c.Do(next, [](EngineCore& core, Instant now) { core.Resign(now, false); });
   CHECK(OutcomeOf(Await(c, late)) == Outcome::kUnknown);
   NoViolations(c);
 }
@@ -237,6 +237,7 @@ TEST_CASE("only a replica itself may ask by message, and not for another") {
     m.request_incarnation = m.from_incarnation;
     m.request_id = 77;
     m.body = VoterChangeRequest{c.core(leader).epoch(), change};
+    m.standing = c.standing(leader);
     c.record_sent = true;
     c.ForgetSent();
     c.Inject(leader, m);
@@ -258,7 +259,7 @@ TEST_CASE("only a replica itself may ask by message, and not for another") {
 TEST_CASE("the askers of one change are bounded") {
   Grown c(Options(3, 1));
   const int leader = c.Leader();
-  c.filter = [](const Message& m) { return !std::holds_alternative<ProbeRequest>(m.body); };
+  c.filter = [](const Message& m) { return !std::holds_alternative<EndpointCheck>(m.body); };
   std::vector<uint64_t> ids;
   for (size_t i = 0; i <= RunningChange::kAskersMax; ++i) ids.push_back(c.Change(leader, c.AddOf(4)));
   CHECK(ReasonOf(*c.ChangeResult(ids.back())) == Reason::kOverloaded);

@@ -1,4 +1,4 @@
-// Cores with the history rules, for tests that replay a run of a model (tests/models).
+// Whole cores, for tests that replay a run of a model (tests/models).
 //
 // A test names the nodes that take part in each step. The others get no message, and their clocks stand still, so a
 // deposed leader or a candidate lasts as long as it does in a model. Disks finish their work at once.
@@ -44,7 +44,7 @@ class ScriptedQuorum : private CoreDriver {
   void Deliver(const Message& message);
 
   DrivenCore& node(int id) { return nodes_.at(id); }
-  Core& core(int id) { return *node(id).core; }
+  EngineCore& core(int id) { return *node(id).core; }
   StoredStanding stored(int id) { return node(id).disk.election.value_or(ElectionState()).standing; }
   bool Leads(int id) { return core(id).role() == ReplicaRole::kLeader; }
   bool Has(int id, const std::string& record);

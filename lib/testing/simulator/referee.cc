@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "base/election_state.h"
 #include "testing/simulator/message_digest.h"
 
 namespace quorate::testing::simulator {
@@ -12,7 +13,9 @@ namespace quorate::testing::simulator {
 class Referee::Watch final : public raft::Observer {
  public:
   Watch(Referee* referee, int node) : referee_(referee), node_(node) {}
-  void OnStep(const raft::Core& core, const raft::Effects& effects) override { referee_->Step(node_, core, effects); }
+  void OnStep(const raft::EngineCore& core, const raft::Effects& effects) override {
+    referee_->Step(node_, core, effects);
+  }
   void OnApplied(Offset end, bool) override { referee_->Applied(node_, end); }
 
  private:
@@ -135,7 +138,7 @@ void Referee::StateDigest(int node, Offset end, uint64_t digest, absl::string_vi
 
 // ---- Steps ---------------------------------------------------------------------------------------------
 
-void Referee::Step(int node, const raft::Core& core, const raft::Effects& effects) {
+void Referee::Step(int node, const raft::EngineCore& core, const raft::Effects& effects) {
   Replica& replica = At(node);
   if (!replica.alive) return;
   replica.core = &core;
@@ -162,7 +165,7 @@ void Referee::Applied(int node, Offset end) {
   replica.applied = end;
 }
 
-void Referee::CheckLogOperations(Replica* replica, const raft::Core& core, const raft::Effects& effects) {
+void Referee::CheckLogOperations(Replica* replica, const raft::EngineCore& core, const raft::Effects& effects) {
   for (const raft::LogOperation& operation : effects.log) {
     if (const auto* append = std::get_if<raft::AppendLog>(&operation)) {
       Append(replica, core, append->batch);
@@ -193,7 +196,7 @@ void Referee::CheckLogOperations(Replica* replica, const raft::Core& core, const
   }
 }
 
-void Referee::Append(Replica* replica, const raft::Core& core, const Batch& batch) {
+void Referee::Append(Replica* replica, const raft::EngineCore& core, const Batch& batch) {
   if (batch.base_offset() != replica->log.end()) {
     return Fail("I-05", absl::StrCat("node ", replica->node, " appends at offset ", batch.base_offset().value(),
                                      ", its log ends at ", replica->log.end().value()));
@@ -203,7 +206,7 @@ void Referee::Append(Replica* replica, const raft::Core& core, const Batch& batc
   if (core.role() == ReplicaRole::kLeader && evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kAppends);
 }
 
-void Referee::CheckPositions(const Replica& replica, const raft::Core& core) {
+void Referee::CheckPositions(const Replica& replica, const raft::EngineCore& core) {
   const Offset start = core.log_start().end;
   const Offset snapshot = core.snapshot().end;
   const Offset high = core.high_watermark();
@@ -279,17 +282,19 @@ class ElectionSpy final : public ElectionStateStore {
   ElectionSpy(std::unique_ptr<ElectionStateStore> store, Referee* referee, int node)
       : store_(std::move(store)), referee_(referee), node_(node) {}
 
-  [[nodiscard]] bool keeps_standing() const override { return store_->keeps_standing(); }
-  absl::StatusOr<std::optional<ElectionState>> Load() override {
-    absl::StatusOr<std::optional<ElectionState>> state = store_->Load();
-    if (state.ok()) referee_->ElectionStateLoaded(node_, *state);
+  absl::StatusOr<std::optional<std::string>> Load() override {
+    absl::StatusOr<std::optional<ElectionState>> state = LoadElectionState(*store_);
+    if (!state.ok()) return state.status();
+    referee_->ElectionStateLoaded(node_, *state);
+    if (!state->has_value()) return std::optional<std::string>();
     // Only a forged message contradicts a replica here, and that fault ends with the halt. The mark would make the
     // replica refuse its true leader's snapshots until an operator replaces its disk (M-47).
-    if (state.ok() && state->has_value()) (*state)->standing.contradicted = false;
-    return state;
+    (*state)->standing.contradicted = false;
+    return std::make_optional(ElectionStateToBytes(**state));
   }
-  void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
-    store_->Store(state, [this, state, done = std::move(done)](absl::Status stored) mutable {
+  void Store(const std::string& bytes, absl::AnyInvocable<void(absl::Status) &&> done) override {
+    const ElectionState state = ElectionStateFromBytes(bytes).value_or(ElectionState());
+    store_->Store(bytes, [this, state, done = std::move(done)](absl::Status stored) mutable {
       if (stored.ok()) referee_->ElectionStatePersisted(node_, state);
       std::move(done)(std::move(stored));
     });
