@@ -73,8 +73,10 @@ class Cluster {
       if (feature != nullptr && feature->name == kQuorateVersionFeature) feature->level = level;
       REQUIRE(builder.Replay(record).ok());
     }
-    image_ = std::move(builder).Build(image_->provenance()).image;
+    const metadata::BuiltImage built = std::move(builder).Build(image_->provenance());
+    image_ = built.image;
     history_ = {};
+    REQUIRE(history_.Observe(image_, built.delta, metadata::CheckMoment::kWithUpkeep).ok());
   }
 
   // The first leader of a recovered quorum, which has skipped `gap` epochs.

@@ -115,13 +115,12 @@ TEST_CASE("what a change writes") {
     CHECK(record->leader == NodeId(2));
   }
   SECTION("F-B06: no leader, and the last ISR member kept") {
-    auto record =
-        BuildPartitionChange(id, Partition({1, 2}, {1}, 1), {{}, {}, {}}, AcceptableAmong(ReplicasOf({2})), {});
+    const PartitionTarget last{ReplicasOf({1}), {}, {}};
+    auto record = BuildPartitionChange(id, Partition({1, 2}, {1}, 1), last, AcceptableAmong(ReplicasOf({2})), {});
     REQUIRE(record);
     CHECK_FALSE(record->isr);
     CHECK(record->leader == kNoNode);
-    CHECK_FALSE(
-        BuildPartitionChange(id, Partition({1, 2}, {1}, -1), {{}, {}, {}}, AcceptableAmong(ReplicasOf({2})), {}));
+    CHECK_FALSE(BuildPartitionChange(id, Partition({1, 2}, {1}, -1), last, AcceptableAmong(ReplicasOf({2})), {}));
   }
   SECTION("F-B06: an unclean leader is alone in the ISR and has to recover") {
     auto record = BuildPartitionChange(id, Partition({1, 2}, {1}, 1), {{}, ElectionMode::kUnclean, {}},

@@ -98,7 +98,8 @@ def check(ending: str, away: int) -> None:
         for disk in (nodes.folder / ending).iterdir():
             disk.rename(nodes.folder / disk.name)
         await_start(nodes, away, BYSTANDER)
-        require(nodes.any_log_has("event=quorate_version_raised level=12"), "a broker serves below level 12")
+        require(any("event=quorate_version_raised level=12" in nodes.log(node) for node in (away, BYSTANDER)),
+                "a broker serves below level 12")
         nodes.stop(away)
         await_start(nodes, WINNER if away == LOSER else LOSER)
         await_start(nodes, away)
