@@ -128,6 +128,20 @@ def check_dev_options(folder: Path) -> None:
     require("without a port" in refusal("dev", "--port", 0, "--host", "127.0.0.1:9092"), "dev takes a port as its host")
 
 
+def check_env_outside_the_image(folder: Path) -> None:
+    log = folder / "env.log"
+    [port, controller] = free_ports(2)
+    variables = {"KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller",
+                 "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+                 "KAFKA_ADVERTISED_LISTENERS": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}",
+                 "KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@127.0.0.1:{controller}"}
+    with running(log, "server", "--env", KAFKA_LOG_DIRS=str(folder / "env"), **variables) as server:
+        await_line(server, log, READY)
+        with socket.socket() as elsewhere:
+            require(elsewhere.connect_ex(("127.0.0.2", port)) != 0, "the node listens where it isn't advertised")
+    require("log.dirs" in refusal("server", "--env", **variables), "the node doesn't demand a directory")
+
+
 def check_chart_version(_folder: Path) -> None:
     chart = yaml.safe_load((PACKAGING / "helm/quorate/Chart.yaml").read_text())
     version = Nodes.run(PROGRAM, "--version").split()[-1]
@@ -292,7 +306,7 @@ def check_unit(folder: Path) -> None:
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="quorate-start-") as directory:
-        for check in (check_dev, check_dev_options, check_chart_version, check_compose, check_containers,
-                      check_replaced_password, check_samples, check_unit):
+        for check in (check_dev, check_dev_options, check_env_outside_the_image, check_chart_version, check_compose,
+                      check_containers, check_replaced_password, check_samples, check_unit):
             check(Path(directory))
             print(f"{check.__name__} passed")
