@@ -23,7 +23,7 @@ size_t RecordsAfterEightDays(const FileLines& of_leader, const FileLines& of_oth
   REQUIRE(cluster.Start(2).ok());
   REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
   cluster.executor().RunFor(absl::Minutes(1));  // a record counts as appended when it reaches its segment
-  cluster.clock().JumpWall(absl::Hours(8 * 24));
+  cluster.clock().Advance(absl::Hours(8 * 24));
   cluster.executor().RunFor(absl::Minutes(2));
   return cluster.ReadAll(*cluster.MakeConsumer(1), {"orders", 0}).size();
 }

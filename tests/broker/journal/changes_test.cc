@@ -310,7 +310,7 @@ TEST_CASE("Retention deletes the oldest segments, and stops at the high watermar
     REQUIRE(machine.Append(Key(0), MakeBatch(i, 1, 1, 2000, timestamp), i < 8 ? i + 1 : 8) == absl::OkStatus());
   }
   machine.Settle();
-  machine.clock.JumpWall(absl::Hours(10));
+  machine.clock.Advance(absl::Hours(10));
   const auto retain = [&](RetentionLimits wanted) {
     return machine.Ask<Offset>([&](auto done) { machine.journal->Retain(Key(0), wanted, std::move(done)); }).value();
   };

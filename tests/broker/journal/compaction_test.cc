@@ -519,7 +519,7 @@ TEST_CASE("Compaction counts a backfill's age from its append, and doesn't renew
   log.limits.min_lag = absl::Hours(1);
   log.Compact();
   CHECK(log.Records().size() == 11);
-  log.machine.clock.JumpWall(absl::Hours(2));
+  log.machine.clock.Advance(absl::Hours(2));
   log.Compact();
   CHECK(log.Records().size() == 2);
   CHECK(retain(absl::Hours(3)) == Offset(0));

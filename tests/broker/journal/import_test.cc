@@ -134,7 +134,7 @@ TEST_CASE("An imported segment ages from the time of the import", "[journal]") {
     return machine.Ask<Offset>([&](auto done) { machine.journal->Retain(Key(0), limits, std::move(done)); }).value();
   };
   CHECK(retain() == Offset(0));
-  machine.clock.JumpWall(absl::Hours(2));
+  machine.clock.Advance(absl::Hours(2));
   CHECK(retain() == Offset(3));
 }
 

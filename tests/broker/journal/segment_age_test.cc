@@ -45,9 +45,9 @@ struct Backfill : Machine {
 TEST_CASE("Retention counts from a backfill's append, and a restart neither forgets nor renews that time", "[age]") {
   Backfill log;
   log.Add(0);
-  log.clock.JumpWall(absl::Hours(2));
+  log.clock.Advance(absl::Hours(2));
   log.Add(1);
-  log.clock.JumpWall(absl::Hours(2));
+  log.clock.Advance(absl::Hours(2));
   if (GENERATE(false, true)) {
     log.Stop();
     REQUIRE(log.Start() == absl::OkStatus());
@@ -69,7 +69,7 @@ TEST_CASE("A backfill that has bypassed the journal stays, also after a crash", 
     REQUIRE(log.machine.Start() == absl::OkStatus());
   }
   CHECK(StartAfter(&log.machine, {.age = absl::Hours(1)}) == Offset(0));
-  log.machine.clock.JumpWall(absl::Hours(2));
+  log.machine.clock.Advance(absl::Hours(2));
   CHECK(StartAfter(&log.machine, {.age = absl::Hours(1)}) == Offset(log.end()));
 }
 
@@ -79,7 +79,7 @@ TEST_CASE("A move to another directory keeps the segments' ages", "[age]") {
   log.Append();
   log.machine.RunFor(absl::Seconds(15));
   log.journal().RaiseWatermark(kMoved, Offset(log.end));
-  log.machine.clock.JumpWall(absl::Hours(2));
+  log.machine.clock.Advance(absl::Hours(2));
   REQUIRE(log.journal().Move(kMoved, kOtherPath) == absl::OkStatus());
   log.machine.RunFor(absl::Seconds(10));
   REQUIRE(log.Home() == kOtherPath);
@@ -97,12 +97,27 @@ TEST_CASE("A segment expires in time although the clock was far ahead at its app
   CHECK(StartAfter(&log, {.age = absl::Minutes(1)}) == Offset(1));
 }
 
+TEST_CASE("A backfill outlasts the correction of a clock that was far behind at its append", "[age]") {
+  Backfill log;
+  log.clock.JumpWall(-absl::Hours(1000));
+  log.Add(0);
+  log.clock.JumpWall(absl::Hours(1000));
+  if (GENERATE(false, true)) {
+    log.Settle();
+    log.Stop();
+    REQUIRE(log.Start() == absl::OkStatus());
+  }
+  CHECK(StartAfter(&log, {.age = absl::Hours(1)}) == Offset(0));
+  log.clock.Advance(absl::Hours(2));
+  CHECK(StartAfter(&log, {.age = absl::Hours(1)}) == Offset(1));
+}
+
 TEST_CASE("Appends whose timestamps stand still don't keep a segment open", "[age]") {
   Backfill log;
   log.journal->SetSegmentLimits(Key(0), {.segment_age = absl::Minutes(90)});
   for (int64_t offset = 0; offset < 4; ++offset) {
     log.Add(offset);
-    log.clock.JumpWall(absl::Hours(1));
+    log.clock.Advance(absl::Hours(1));
   }
   CHECK(StartAfter(&log, {.age = absl::Hours(2)}) == Offset(2));
 }
@@ -116,7 +131,7 @@ TEST_CASE("Each deletion of a log's oldest records is logged once, with its caus
   advance(1);
   REQUIRE(StartAfter(&log, {.bytes = 2 * MakeBatch(0, 1, 1, 100).size(), .age = absl::Hours(1)}) == Offset(2));
   advance(2);
-  log.clock.JumpWall(absl::Hours(2));
+  log.clock.Advance(absl::Hours(2));
   for (int repeat = 0; repeat < 2; ++repeat) REQUIRE(StartAfter(&log, {.age = absl::Hours(1)}) == Offset(4));
   CHECK(log.lines->Count("event=records_deleted partition=orders-0 from=0 to=1 cause=log_start") == 1);
   CHECK(log.lines->Count("event=records_deleted partition=orders-0 from=1 to=2 cause=retention.bytes") == 1);
@@ -138,6 +153,11 @@ TEST_CASE("A segment that release 1.1 wrote is dated by its file, or else by the
   CHECK(log.segments[0].Age(now.wall_ms, now.monotonic) > absl::Hours(47));
   CHECK(log.segments[0].Age(now.wall_ms, now.monotonic) < absl::Hours(49));
   CHECK(log.segments[1].Age(now.wall_ms, now.monotonic) == absl::ZeroDuration());
+
+  // A machine often starts with a clock that is far behind after a power cut.
+  log.segments = {LogSegment{Offset(0)}};
+  CompleteAppendTimes(PosixFileSystem(), directory.path(), {0, now.monotonic}, &catalog);
+  CHECK(log.segments[0].Age(now.wall_ms, now.monotonic) < absl::Hours(49));
 }
 
 }  // namespace

@@ -9,8 +9,16 @@
 
 namespace quorate::journal {
 
-void EncodeAppendTimes(const PartitionLog& log, std::string* out) {
-  for (const LogSegment& segment : log.segments) AppendLittleEndian(segment.appended.wall_ms, out);
+void EncodeAppendTimes(const PartitionLog& log, const AppendTime& now, std::string* out) {
+  for (const LogSegment& segment : log.segments) {
+    const AppendTime& appended = segment.appended;
+    int64_t wall_ms = appended.wall_ms;
+    if (appended.is_since_start && now.is_known()) {
+      const absl::Duration idle = now.monotonic - std::min(appended.monotonic, now.monotonic);
+      wall_ms = std::max(wall_ms, now.wall_ms - absl::ToInt64Milliseconds(idle));
+    }
+    AppendLittleEndian(wall_ms, out);
+  }
 }
 
 void DecodeAppendTimes(absl::string_view times, Catalog* catalog) {
@@ -33,7 +41,7 @@ void CompleteAppendTimes(FileSystem* files, const std::string& path, AppendTime 
       const std::string directory = JoinPath(path, PartitionDirectoryName(log.topic, key.partition));
       const absl::StatusOr<PathInfo> file =
           files->Describe(JoinPath(directory, OffsetFileName(segment.base, kLogSuffix)));
-      if (file.ok() && file->modified_ms >= 0) segment.appended.wall_ms = std::min(file->modified_ms, now.wall_ms);
+      if (file.ok() && file->modified_ms >= 0) segment.appended.wall_ms = file->modified_ms;
     }
   }
 }

@@ -18,7 +18,8 @@
 namespace quorate::journal {
 
 // Adds the times of the log's segments to `out`. Call it for each partition of a catalog file, in the file's order.
-void EncodeAppendTimes(const PartitionLog& log, std::string* out);
+// If the clock has been set forward since an append, its time moves along.
+void EncodeAppendTimes(const PartitionLog& log, const AppendTime& now, std::string* out);
 // Gives the times to the segments of the catalog that was read from the same file. Ignores a list of another length.
 void DecodeAppendTimes(absl::string_view times, Catalog* catalog);
 

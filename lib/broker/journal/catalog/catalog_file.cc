@@ -211,20 +211,21 @@ void AddNeeds(const PartitionLog& log, WrittenCatalog* written) {
 
 // Encodes the partitions after the key `*last` into `out` and `times`, at most kEntriesPerSlice of them. Returns false
 // when none are left.
-bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, WrittenCatalog* written, std::string* out,
-               std::string* times) {
+bool TakeSlice(const Catalog& catalog, const AppendTime& time, std::optional<PartitionKey>* last,
+               WrittenCatalog* written, std::string* out, std::string* times) {
   auto next = last->has_value() ? catalog.partitions.upper_bound(**last) : catalog.partitions.begin();
   for (int i = 0; i < kEntriesPerSlice && next != catalog.partitions.end(); ++i, ++next) {
     AddNeeds(next->second, written);
     AppendPartition(next->first, next->second, catalog.applied, out);
-    EncodeAppendTimes(next->second, times);
+    EncodeAppendTimes(next->second, time, times);
     *last = next->first;
     if (out->size() >= kBlockTargetBytes) return true;
   }
   return next != catalog.partitions.end();
 }
 
-absl::Status WriteEntries(SharedCatalog* catalog, BlockWriter* writer, CatalogHeader* header, WrittenCatalog* written) {
+absl::Status WriteEntries(SharedCatalog* catalog, const AppendTime& time, BlockWriter* writer, CatalogHeader* header,
+                          WrittenCatalog* written) {
   catalog->With([&](const Catalog& now) {
     header->replay_from = written->replay_from = written->needs_from = now.applied;
     header->broker_epoch = now.broker_epoch.value_or(-1);
@@ -233,7 +234,8 @@ absl::Status WriteEntries(SharedCatalog* catalog, BlockWriter* writer, CatalogHe
   std::optional<PartitionKey> last;
   std::string times;
   for (bool more = true; more;) {
-    more = catalog->With([&](const Catalog& now) { return TakeSlice(now, &last, written, writer->entries(), &times); });
+    more = catalog->With(
+        [&](const Catalog& now) { return TakeSlice(now, time, &last, written, writer->entries(), &times); });
     if (more && writer->entries()->size() < kBlockTargetBytes) continue;
     if (absl::Status status = writer->Flush(); !status.ok()) return status;
   }
@@ -297,7 +299,8 @@ absl::StatusOr<CatalogHeader> ReadHeader(File* file, const std::string& path, Di
 }  // namespace
 
 absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string& directory, DirectoryId id,
-                                            SharedCatalog* catalog, absl::FunctionRef<uint64_t()> durable_end) {
+                                            SharedCatalog* catalog, absl::FunctionRef<uint64_t()> durable_end,
+                                            const AppendTime& now) {
   const std::string temporary = JoinPath(directory, kTemporaryCatalogName);
   absl::StatusOr<std::unique_ptr<File>> file = files->Open(temporary, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
@@ -305,7 +308,7 @@ absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string
   BlockWriter writer(file->get());
   CatalogHeader header;
   WrittenCatalog written;
-  if (absl::Status status = WriteEntries(catalog, &writer, &header, &written); !status.ok()) return status;
+  if (absl::Status status = WriteEntries(catalog, now, &writer, &header, &written); !status.ok()) return status;
   std::sort(written.pinned.begin(), written.pinned.end());
   header.needs_from =
       written.pinned.empty() ? written.needs_from : std::min(written.needs_from, written.pinned.front());

@@ -53,9 +53,10 @@ struct WrittenCatalog {
 };
 
 // Writes the catalog durably to a new file in `directory`. After writing the last entry, the function calls
-// `durable_end` and stores the result in CatalogHeader::complete_to.
+// `durable_end` and stores the result in CatalogHeader::complete_to. `now` goes to EncodeAppendTimes.
 absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string& directory, DirectoryId id,
-                                            SharedCatalog* catalog, absl::FunctionRef<uint64_t()> durable_end);
+                                            SharedCatalog* catalog, absl::FunctionRef<uint64_t()> durable_end,
+                                            const AppendTime& now = {});
 
 // Reads only the header of the catalog at `path`. Fails with kCorruption if the header is damaged.
 absl::StatusOr<CatalogHeader> ReadCatalogHeader(FileSystem* files, const std::string& path, DirectoryId id);

@@ -9,8 +9,8 @@ namespace quorate::journal {
 
 absl::Duration LogSegment::Age(int64_t now_ms, Instant now) const {
   const absl::Duration wall = absl::Milliseconds(now_ms);
-  const absl::Duration idle =
-      std::max(wall - absl::Milliseconds(appended.wall_ms), now - std::min(appended.monotonic, now));
+  absl::Duration idle = now - std::min(appended.monotonic, now);
+  if (!appended.is_since_start) idle = std::max(idle, wall - absl::Milliseconds(appended.wall_ms));
   return std::min(wall - absl::Milliseconds(max_timestamp), idle);
 }
 

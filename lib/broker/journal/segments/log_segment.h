@@ -30,17 +30,19 @@ inline constexpr absl::string_view kSegmentEndMark{"\0\0\0\0\0\0\0\0\0\0\0\0quor
 // Upper bounds on the time of a segment's last append. The defaults mean "unknown", so such a segment never ages.
 struct AppendTime {
   int64_t wall_ms = INT64_MAX;
-  // In memory only. It lets a segment age although the wall clock was far ahead at the append.
+  // In memory only: the time of the append if this process made it, and otherwise that of the start. A segment ages by
+  // it, because the wall clock may have been far off at the append, or be so now.
   Instant monotonic = Instant::Infinite();
+  bool is_since_start = false;
 
   // `stamp` is JournalOptions::stamp.
   static AppendTime Now(Clock* clock, const std::function<int64_t(int64_t, Instant)>& stamp) {
     const Instant now = clock->Now();
-    return {stamp(absl::ToUnixMillis(clock->WallNow()), now), now};
+    return {stamp(absl::ToUnixMillis(clock->WallNow()), now), now, true};
   }
   [[nodiscard]] bool is_known() const { return wall_ms != INT64_MAX; }
   friend AppendTime Later(const AppendTime& a, const AppendTime& b) {
-    return {std::max(a.wall_ms, b.wall_ms), std::max(a.monotonic, b.monotonic)};
+    return {std::max(a.wall_ms, b.wall_ms), std::max(a.monotonic, b.monotonic), a.is_since_start || b.is_since_start};
   }
 };
 

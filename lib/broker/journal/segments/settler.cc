@@ -568,7 +568,8 @@ bool Settler::CatalogIsDue(bool is_wanted) {
 
 absl::Status Settler::WriteNewCatalog() {
   absl::StatusOr<WrittenCatalog> written =
-      WriteCatalog(options_.files, options_.path, options_.directory_id, catalog_, hooks_.durable_end);
+      WriteCatalog(options_.files, options_.path, options_.directory_id, catalog_, hooks_.durable_end,
+                   AppendTime::Now(options_.clock, options_.stamp));
   if (!written.ok()) return written.status();
   QUORATE_INVARIANT(catalogs_.empty() || written->replay_from > catalogs_.back().replay_from,
                     "replay_from=", written->replay_from, " after=", catalogs_.back().replay_from);
