@@ -116,7 +116,7 @@ void NoteOperatorsChoice(const TopicId& topic, Draft& draft) {
 void NoteEvacuation(const TopicId& topic, size_t former, size_t replicas, Draft& draft) {
   const MetadataImage& image = draft.image();
   if (former < kUnnamedFactorMax || replicas >= kUnnamedFactorMax ||
-      image.quorate_version() < kQuorateVersionSafeDefaults || image.KindOf(topic) != TopicKind::kRecords ||
+      image.quorate_version() < kQuorateVersionSafeDefaults || image.KindOf(topic) == TopicKind::kOwnership ||
       metadata::FactorChoiceOf(image, topic) != FactorChoice::kUnknown) {
     return;
   }

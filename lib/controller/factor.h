@@ -45,8 +45,8 @@ metadata::FactorChoice ChoiceForNewTopic(const MetadataImage& image, TopicKind k
 // Ends the topic's growth, and the notice of its single copies. Does nothing below kQuorateVersionSafeDefaults.
 void NoteOperatorsChoice(const TopicId& topic, Draft& draft);
 
-// Lets a Kafka topic grow back that an evacuation leaves with `replicas` of its `former` ones, unless an operator has
-// set its factor. Does nothing below kQuorateVersionSafeDefaults.
+// Lets a topic with data grow back that an evacuation leaves with `replicas` of its `former` ones, unless an operator
+// has set its factor. Does nothing below kQuorateVersionSafeDefaults.
 void NoteEvacuation(const TopicId& topic, size_t former, size_t replicas, Draft& draft);
 
 // The replicas that each partition of the topic should have by now. 0 if the topic doesn't grow.

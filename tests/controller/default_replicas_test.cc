@@ -313,6 +313,22 @@ TEST_CASE("a topic that an evacuation has left with two replicas grows back") {
   CHECK(c.At(id).replicas == (evacuates ? Nodes({1, 2, 4}) : Nodes({1, 2})));
 }
 
+TEST_CASE("an application's topic that an evacuation has left with two replicas grows back") {
+  const std::vector<FeatureRange> member{metadata::FeatureOf(metadata::Hosting::kApplication),
+                                         metadata::FeatureOfDefault(metadata::kListedMembersFeature, 3)};
+  DefaultsCluster c;
+  for (const int id : {1, 2, 3}) c.StartWith(id, member);
+  const PartitionId id{
+      c.Create({"t", -1, -1, {{0, Nodes({1, 2, 3})}}, {{std::string(kDataPlaneKey), "replicated"}}}).id, 0};
+  c.Cordon(3, "*");
+  c.Reassign(Nodes({1, 2}));
+  c.SetIsr(id, c.At(id).isr);  // the leader confirms its log
+  REQUIRE(c.At(id).replicas == Nodes({1, 2}));
+  c.StartWith(4, member);
+  for (const int broker : {1, 2, 4}) c.Report(broker);
+  CHECK(c.At(id).replicas == Nodes({1, 2, 4}));
+}
+
 TEST_CASE("replicas that are being added don't raise an unset min.insync.replicas") {
   DefaultsCluster c;
   c.Start({1, 2, 3});
