@@ -17,9 +17,9 @@
 namespace quorate::controller {
 namespace {
 
-bool HasDeclarer(const TopicInfo& topic, TopicKind kind, const MetadataImage& image) {
+bool HasDeclarer(absl::string_view topic, TopicKind kind, const MetadataImage& image) {
   const std::string feature = absl::StrCat(
-      kind == TopicKind::kRecords ? metadata::kKafkaTopicFeaturePrefix : metadata::kTopicFeaturePrefix, topic.name);
+      kind == TopicKind::kRecords ? metadata::kKafkaTopicFeaturePrefix : metadata::kTopicFeaturePrefix, topic);
   bool found = false;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     found = metadata::HasFeature(broker.features, feature);
@@ -65,10 +65,14 @@ void RemoveTopic(const TopicInfo& topic, Draft& draft) {
   draft.Add(metadata::RemoveTopicRecord{topic.id});
   const TopicKind kind = image.KindOf(topic.id);
   if (image.quorate_version() < kQuorateVersionSafeDefaults || kind == TopicKind::kOwnership) return;
-  const bool is_declared = HasDeclarer(topic, kind, image);
+  const bool is_declared = HasDeclarer(topic.name, kind, image);
   if (kind == TopicKind::kRecords && !is_declared) return;
   metadata::DeletedTopicRecord tombstone{std::string(topic.name), topic.id, offset, NodesWithReplicas(topic.id, image),
                                          is_declared};
+  if (kind == TopicKind::kRecords) {
+    tombstone.partitions = topic.partition_count;
+    tombstone.configs = image.TopicConfigs(topic.id);
+  }
   if (!tombstone.removes()) draft.Add(std::move(tombstone));
 }
 
@@ -116,6 +120,20 @@ absl::Status CheckMayRevive(const CreateTopicsRequest::Topic& topic, const Metad
                         absl::StrCat(WhyNameIsTaken(topic.name, unaware),
                                      " Let each reach the controllers, or stop it for good and run quorate cluster "
                                      "unregister."));
+}
+
+std::optional<CreateTopicsRequest::Topic> WithFormerSettings(const CreateTopicsRequest::Topic& topic,
+                                                             const MetadataImage& image) {
+  const metadata::DeletedTopicRecord* const deleted = metadata::FindDeletedTopic(image, topic.name);
+  if (deleted == nullptr || deleted->partitions == 0 || !HasDeclarer(topic.name, TopicKind::kRecords, image))
+    return std::nullopt;
+  CreateTopicsRequest::Topic completed = topic;
+  if (topic.partitions == -1 && topic.assignments.empty()) completed.partitions = deleted->partitions;
+  for (const auto& [key, value] : deleted->configs) {
+    if (std::ranges::count(topic.configs, key, &CreateTopicsRequest::Config::key) == 0)
+      completed.configs.push_back({key, value});
+  }
+  return completed;
 }
 
 }  // namespace quorate::controller

@@ -10,6 +10,8 @@
 #ifndef QUORATE_CONTROLLER_DELETED_TOPICS_H_
 #define QUORATE_CONTROLLER_DELETED_TOPICS_H_
 
+#include <optional>
+
 #include "absl/status/status.h"
 #include "controller/draft.h"
 #include "controller/requests.h"
@@ -28,6 +30,11 @@ absl::Status CheckDeletionsReported(const CreateTopicsRequest& request, const Me
 
 // Refuses a topic whose name is still taken, or that no operator has asked for.
 absl::Status CheckMayRevive(const CreateTopicsRequest::Topic& topic, const MetadataImage& image);
+
+// Completes the request for a Kafka topic that is declared and was deleted, and returns nullopt for any other. With the
+// cluster's defaults, retention would delete what the application means to keep.
+std::optional<CreateTopicsRequest::Topic> WithFormerSettings(const CreateTopicsRequest::Topic& topic,
+                                                             const MetadataImage& image);
 
 }  // namespace quorate::controller
 

@@ -80,6 +80,7 @@ void RecordLossyElections(const MetadataImage& before, const LogReports& reports
       const metadata::LossRecord* const known = metadata::LossesOf(before).Find(change->id);
       metadata::LossRecord loss = known != nullptr ? *known : metadata::LossRecord{change->id};
       loss.is_confirmed = false;
+      loss.successor_epoch = before.FindPartition(change->id.topic, change->id.partition)->leader_epoch + 1;
       draft.Add(std::move(loss));
     }
   }

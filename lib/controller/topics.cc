@@ -250,9 +250,10 @@ absl::StatusOr<CreateTopicsResponse> CreateTopics(const CreateTopicsRequest& req
       portion.next = i;
       break;
     }
-    absl::StatusOr<CreateTopicsResponse::Topic> created = times[asked.name] > 1
-                                                              ? MakeKafkaError(kInvalidRequest, "Duplicate topic name.")
-                                                              : CreateOne(asked, config, random, taken, draft);
+    const std::optional<AskedTopic> revived = WithFormerSettings(asked, draft.image());
+    absl::StatusOr<CreateTopicsResponse::Topic> created =
+        times[asked.name] > 1 ? MakeKafkaError(kInvalidRequest, "Duplicate topic name.")
+                              : CreateOne(revived.has_value() ? *revived : asked, config, random, taken, draft);
     if (created.ok()) {
       if (request.validate_only) created->id = TopicId();
       response.topics.push_back(*std::move(created));

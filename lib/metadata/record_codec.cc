@@ -529,13 +529,15 @@ void ToProto(const LossRecord& record, v1::Record* out) {
   }
   to->set_is_confirmed(record.is_confirmed);
   to->set_elected_at(record.elected_at.value());
+  to->set_successor_epoch(record.successor_epoch);
 }
 
 absl::StatusOr<Record> FromProto(const v1::LossRecord& from) {
-  if (from.leader_epochs_size() != from.ends_size() || from.elected_at() < 0)
+  if (from.leader_epochs_size() != from.ends_size() || from.elected_at() < 0 || from.successor_epoch() < 0)
     return Malformed("impossible lossy elections");
   LossRecord record{
       {TopicId(Take(from.topic_id())), from.partition()}, {}, from.is_confirmed(), Offset(from.elected_at())};
+  record.successor_epoch = from.successor_epoch();
   for (int i = 0; i < from.ends_size(); ++i) record.cuts.push_back({from.leader_epochs(i), from.ends(i)});
   return record;
 }
@@ -597,13 +599,22 @@ void ToProto(const DeletedTopicRecord& record, v1::Record* out) {
   to->set_deleted_at(record.deleted_at.value());
   PutReplicas(record.unaware, to->mutable_unaware());
   to->set_is_declared(record.is_declared);
+  to->set_partitions(record.partitions);
+  for (const auto& [key, value] : record.configs) {
+    to->add_config_keys(key);
+    to->add_config_values(value);
+  }
 }
 
 absl::StatusOr<Record> FromProto(const v1::DeletedTopicRecord& from) {
-  if (from.name().empty() || from.name().size() > limits::kTopicNameBytesMax || from.deleted_at() < 0)
+  if (from.name().empty() || from.name().size() > limits::kTopicNameBytesMax || from.deleted_at() < 0 ||
+      from.partitions() < 0 || from.config_keys_size() != from.config_values_size()) {
     return Malformed("an impossible tombstone of a topic");
+  }
   DeletedTopicRecord record{from.name(), TopicId(Take(from.topic_id())), Offset(from.deleted_at())};
   record.is_declared = from.is_declared();
+  record.partitions = from.partitions();
+  for (int i = 0; i < from.config_keys_size(); ++i) record.configs.emplace(from.config_keys(i), from.config_values(i));
   // All partitions together may have more nodes than TakeReplicas allows.
   for (const int32_t node : from.unaware()) {
     if (absl::Status s = TakeNode(node, &record.unaware.emplace_back()); !s.ok()) return s;

@@ -300,6 +300,9 @@ struct DeletedTopicRecord {
   Offset deleted_at = {};    // the offset of the RemoveTopicRecord
   ReplicaList unaware = {};  // the nodes with replicas that haven't reported that offset yet; ascending
   bool is_declared = false;  // an instance declared the topic, and would create it again
+  // The settings of a declared Kafka topic, which are its successor's defaults. 0 and empty for other topics.
+  int32_t partitions = 0;
+  ConfigMap configs = {};
 
   [[nodiscard]] bool removes() const { return unaware.empty() && !is_declared; }
   friend bool operator==(const DeletedTopicRecord&, const DeletedTopicRecord&) = default;
@@ -318,6 +321,8 @@ struct LossRecord {
   std::vector<LogCut> cuts = {};  // epochs and ends both rise
   bool is_confirmed = false;
   Offset elected_at = {};  // of the last election's record in the metadata log
+  // The first leader epoch after the last member of the ISR was given up with its log; 0 if that never happened.
+  int32_t successor_epoch = 0;
   friend bool operator==(const LossRecord&, const LossRecord&) = default;
 };
 

@@ -112,7 +112,7 @@ std::string ShellWord(absl::string_view text) {
   return absl::StrCat("'", absl::StrReplaceAll(text, {{"'", R"('\'')"}}), "'");
 }
 
-// A bare --create would give a Kafka topic with the cluster's partitions and retention.
+// A bare --create is refused for an application's topic, and misses a later change of a Kafka topic's declaration.
 std::string RemedyForDeleted(const NewTopic& wanted) {
   std::string remedy = absl::StrCat(
       "Restore it from a backup, or stop declaring it. To begin it empty, run quorate topics --create --topic ",

@@ -61,6 +61,23 @@ TEST_CASE("Only an operator revives a declared topic with data", "[deleted_topic
   CHECK_FALSE(fleet.HasTombstone());
 }
 
+TEST_CASE("A declared Kafka topic is created again with its settings, unless the request has others",
+          "[deleted_topics]") {
+  Fleet fleet(0);
+  fleet.Add(1, {.features = {"kafka:t"}});
+  fleet.Create({"t", 4, 1, {}, {{"cleanup.policy", "compact"}, {"retention.ms", "-1"}}});
+  REQUIRE(fleet.Take(fleet.controller().DeleteTopics({{{"t"}}}, fleet.ctx()))->topics.at(0).status.ok());
+  fleet.Run(1);
+  fleet.Elect();
+  const bool is_bare = GENERATE(true, false);
+  CreateTopicsRequest::Topic again{"t", is_bare ? -1 : 2, -1};
+  if (!is_bare) again.configs = {{"retention.ms", "1000"}};
+  const TopicId id = fleet.Create(again).id;
+  CHECK(fleet.image()->FindTopic(id)->partition_count == (is_bare ? 4 : 2));
+  CHECK(fleet.image()->TopicConfigs(id) ==
+        ConfigMap{{"cleanup.policy", "compact"}, {"retention.ms", is_bare ? "-1" : "1000"}});
+}
+
 TEST_CASE("A deleted topic's name stays taken until its replicas know, or are unregistered", "[deleted_topics]") {
   DeletingFleet fleet(GENERATE("topic:t", ""), GENERATE("raft", "replicated"));
   CHECK(ReasonOf(fleet.Revive()) == Reason::kChangePending);

@@ -508,12 +508,17 @@ TEST_CASE("a loss is reported if the last member of the ISR returns without its 
   ProofCluster c("2");
   c.Stop({3, 2, 1});
   REQUIRE(c.At(c.id).isr == Nodes({1}));
+  const int32_t last_epoch = c.At(c.id).leader_epoch;
   const bool has_log = GENERATE(true, false);
   c.Restart(1, has_log);
   c.Restart(2, true);
   CHECK(c.At(c.id).leader == NodeId(has_log ? 1 : 2));
   CHECK(metadata::LossesOf(*c.image()).unconfirmed().Contains(c.id) == !has_log);
   CHECK(c.image()->OffsetAfterLosses(c.id, 0, 100) == 100);
+  if (has_log) return;
+  const int32_t successor_epoch = metadata::LossesOf(*c.image()).Find(c.id)->successor_epoch;
+  CHECK(successor_epoch > last_epoch);
+  CHECK(successor_epoch <= c.At(c.id).leader_epoch);
 }
 
 TEST_CASE("an operator's unclean election waits for the reports of all running replicas") {

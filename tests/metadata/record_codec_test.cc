@@ -54,8 +54,8 @@ std::vector<Record> OneOfEach() {
       NodeHistoryRecord{NodeId(2), NodeHistoryRecord::State::kOnProbation, ~uint64_t{0}, 3, 4},
       RaftGroupRecord{{topic, 1}, {{NodeId(2), DirectoryId(Uuid(5, 6))}}, Epoch(3), Nodes({0, 2}), 7},
       FactorRecord{topic, FactorChoice::kCluster},
-      DeletedTopicRecord{"carts", topic, Offset(7), Nodes({0, 2}), true},
-      LossRecord{{topic, 1}, {{3, 0}, {7, int64_t{1} << 40}}, true, Offset(12)},
+      DeletedTopicRecord{"carts", topic, Offset(7), Nodes({0, 2}), true, 4, {{"retention.ms", "-1"}}},
+      LossRecord{{topic, 1}, {{3, 0}, {7, int64_t{1} << 40}}, true, Offset(12), 8},
       PartitionRecord{{topic, 99999}, leaderless},
       PartitionChangeRecord{{topic, 1}, Nodes({2}), kNoNode, std::nullopt, std::nullopt},
       PartitionChangeRecord{

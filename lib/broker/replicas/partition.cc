@@ -109,11 +109,12 @@ Partition::Partition(std::shared_ptr<BrokerContext> context, PartitionId id, std
   replica_.SetCompacted(compacted);
 }
 
-void Partition::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
+void Partition::Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers, int32_t successor_epoch,
                         std::optional<partition::IsrProposal> proposed) {
   if (proposed.has_value()) replica_.InheritProposal(*std::move(proposed));
   replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
   replica_.SetRecoveryEpoch(context_->recovery_epoch);
+  replica_.SetSuccessorEpoch(successor_epoch);
   replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
   effects_.clear();  // The replica takes up its role only once the log is open.
 }
@@ -127,11 +128,12 @@ void Partition::Postpone(Action action) {
   OpenLog();
 }
 
-void Partition::Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers) {
-  Enter([this, partition, peers = std::move(peers)]() mutable {
+void Partition::Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers, int32_t successor_epoch) {
+  Enter([this, partition, peers = std::move(peers), successor_epoch]() mutable {
     if (closed_) return;
     replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
     replica_.SetRecoveryEpoch(context_->recovery_epoch);
+    replica_.SetSuccessorEpoch(successor_epoch);
     // A partition with a single replica doesn't need its log before the first request.
     if (partition.replicas.size() > 1) OpenLog();
     replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);

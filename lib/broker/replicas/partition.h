@@ -72,7 +72,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   //
   // This broker may have asked the controller for an ISR change before this object existed. If that change is still
   // pending, pass it in `proposed`. The replica then treats the change as its own proposal.
-  void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
+  void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers, int32_t successor_epoch,
                std::optional<partition::IsrProposal> proposed = std::nullopt);
 
   // Runs `action` once the log is open. If the replica is closed, the action gets an error from the state machine.
@@ -88,8 +88,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
     Enter([this, action = std::move(action)]() mutable { Run(std::move(action)); });
   }
   // Applies the partition's current assignment from the metadata. Opens the log at once if the partition has other
-  // replicas.
-  void Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers);
+  // replicas. `successor_epoch` is that of metadata::LossRecord.
+  void Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers, int32_t successor_epoch = 0);
   void SetMinInsyncReplicas(int32_t min);
   void SetCompacted(bool compacted);
   // Sets this replica's replication throttles. Each rate is in bytes per second, or is partition::kUnthrottled. A fetch

@@ -17,12 +17,18 @@
 
 #include "absl/strings/match.h"
 #include "cluster/replication/isr_keeper.h"
+#include "metadata/losses_section.h"
 #include "metadata/version_gate.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
 namespace {
+
+int32_t SuccessorEpochOf(const MetadataImage& image, const PartitionId& id) {
+  const metadata::LossRecord* const loss = metadata::LossesOf(image).Find(id);
+  return loss == nullptr ? 0 : loss->successor_epoch;
+}
 
 int64_t ToMs(absl::Duration duration) {
   return duration == absl::InfiniteDuration() ? std::numeric_limits<int64_t>::max()
@@ -192,7 +198,7 @@ std::shared_ptr<Partition> PartitionTable::MakePartition(Topic& topic, int32_t i
   const PartitionId id{topic.id, index};
   auto partition =
       std::make_shared<Partition>(context_, id, topic.name, settings.min_insync_replicas, settings.compact);
-  partition->Prepare(info, PeersOf(info), dormant_isrs_.HandOver(id));
+  partition->Prepare(info, PeersOf(info), SuccessorEpochOf(*image_, id), dormant_isrs_.HandOver(id));
   partition->SetThrottles(settings);
   removed_.erase(id);
   const auto slot = static_cast<size_t>(index);
@@ -575,6 +581,7 @@ void PartitionTable::Update(const PartitionId& id) {
   std::shared_ptr<Partition> partition;
   std::optional<PartitionInfo> info;
   std::vector<partition::Peer> peers;
+  int32_t successor_epoch = 0;
   bool is_ours = false;
   {
     const MutexLock lock(mutex_);
@@ -595,6 +602,7 @@ void PartitionTable::Update(const PartitionId& id) {
         if (partition == nullptr) return;  // ReleaseStrays will queue this partition again
       }
       peers = PeersOf(*info);
+      successor_epoch = SuccessorEpochOf(*image_, id);
     }
   }
   // The eligible leader replicas (ELR) have left the ISR, but the controller may still elect them. That is safe only if
@@ -603,7 +611,7 @@ void PartitionTable::Update(const PartitionId& id) {
   // Suppose that min.insync.replicas has just been raised. A leader that still used the old value could commit records
   // that the ELR lack, and electing an ELR member would lose those records. So apply the topic's settings first.
   if (is_ours && !info->elr.empty()) UpdateSettings(id.topic);
-  if (is_ours) return partition->Assign(*info, std::move(peers));
+  if (is_ours) return partition->Assign(*info, std::move(peers), successor_epoch);
   if (partition != nullptr) {
     partition->Close(info.has_value() ? wire::kNotLeaderOrFollower : wire::kUnknownTopicOrPartition, false);
   }

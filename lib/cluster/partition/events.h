@@ -40,6 +40,7 @@ struct ReplicaOptions {
   bool disk_hangs = false;  // a write to one of this broker's disks has taken longer than silence.max
   // The leader epoch at which the last quorum recovery continued; 0 if there was none.
   int32_t recovery_epoch = 0;
+  int32_t successor_epoch = 0;  // see metadata::LossRecord
 };
 
 struct OffsetRange {

@@ -197,13 +197,11 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
 }
 
 bool Following::SetAsideOldHistory(Offset offset, Effects* out) {
-  // A quorum recovery counts as a lossy election of every partition.
-  const auto is_new = [&](const EpochStart& each) {
-    return each.epoch >= assignment_.lossy_leader_epoch && each.start <= offset;
-  };
-  if (assignment_.lossy_leader_epoch < 0 || offset >= log_.end() ||
-      std::ranges::any_of(log_.epochs().entries(), is_new))
-    return false;
+  // A quorum recovery counts as a lossy election of every partition. The last member of an ISR that was given up may
+  // return with the only copy of records that it has acknowledged with acks=1.
+  const int32_t first_new = std::max(assignment_.lossy_leader_epoch, options_.successor_epoch);
+  const auto is_new = [&](const EpochStart& each) { return each.epoch >= first_new && each.start <= offset; };
+  if (first_new <= 0 || offset >= log_.end() || std::ranges::any_of(log_.epochs().entries(), is_new)) return false;
   log_.Truncate(offset, out, /*sets_aside=*/true);
   return true;
 }

@@ -58,6 +58,7 @@ class Replica {
   void SetDiskHangs(bool hangs) { options_.disk_hangs = hangs; }
   void SetKnowsLossyElections(bool knows) { options_.knows_lossy_elections = knows; }
   void SetRecoveryEpoch(int32_t epoch) { options_.recovery_epoch = epoch; }
+  void SetSuccessorEpoch(int32_t epoch) { options_.successor_epoch = epoch; }
   // Reports that the log has failed. A leader resigns. Pending and later requests fail with KAFKA_STORAGE_ERROR until
   // the owner calls OnOpened.
   //

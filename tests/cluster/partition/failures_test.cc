@@ -109,6 +109,21 @@ TEST_CASE("a follower truncates committed records after an election that accepte
   CHECK(std::ranges::count(t.effects.log, cut) == 1);
 }
 
+TEST_CASE("a last member of the ISR that was given up sets its uncommitted records aside", "[failures]") {
+  Troubled t;
+  StoredLog log;
+  log.high_watermark = Offset(50);
+  log.end = Offset(100);
+  log.epochs = EpochList({{1, Offset(0)}});
+  t.replica.OnOpened(t.now, std::move(log), &t.effects);
+  const int32_t successor_epoch = GENERATE(0, 1, 2);
+  t.replica.SetSuccessorEpoch(successor_epoch);
+  t.Assign(2, 5, {2});
+  t.Diverge(50);
+  const LogChange cut{.kind = ChangeKind::kTruncate, .offset = Offset(50), .sets_aside = successor_epoch == 2};
+  CHECK(std::ranges::count(t.effects.log, cut) == 1);
+}
+
 TEST_CASE("a follower resets its log if the log starts above an unclean leader's end offset", "[failures]") {
   Troubled t;
   t.info.lossy_leader_epoch = 5;
