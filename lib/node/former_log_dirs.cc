@@ -26,9 +26,8 @@ constexpr uint64_t kLogDirsBytesMax = 2u << 20;
 
 std::string LogDirsPath(const LogDirs::Directory& metadata) { return storage::JoinPath(metadata.path, kLogDirsName); }
 
-// A missing or unreadable file counts as empty.
-std::string ReadLogDirs(const LogDirs::Directory& metadata, FileSystem* files) {
-  return storage::ReadFile(files, LogDirsPath(metadata), kLogDirsBytesMax).value_or("");
+absl::StatusOr<std::string> ReadLogDirs(const LogDirs::Directory& metadata, FileSystem* files) {
+  return storage::ReadFileIfPresent(files, LogDirsPath(metadata), kLogDirsBytesMax);
 }
 
 // Describes `path` with the logs that have had a record. Only the journal knows those whose first records came just
@@ -59,8 +58,9 @@ absl::StatusOr<journal::DirectoryState> UsedLogsIn(const std::string& path, absl
 absl::StatusOr<std::vector<journal::Proof>> CheckFormerLogDirs(const LogDirs::Directory& metadata,
                                                                const LogDirs& present,
                                                                const journal::JournalOptions& common) {
-  const std::string stored = ReadLogDirs(metadata, common.files);
-  const std::vector<absl::string_view> lines = absl::StrSplit(stored, '\n', absl::SkipEmpty());
+  const absl::StatusOr<std::string> stored = ReadLogDirs(metadata, common.files);
+  if (!stored.ok()) return stored.status();
+  const std::vector<absl::string_view> lines = absl::StrSplit(*stored, '\n', absl::SkipEmpty());
   std::vector<journal::Proof> emptied;
   for (const absl::string_view line : lines) {
     const std::pair<std::string, std::string> fields = absl::StrSplit(line, absl::MaxSplits(' ', 1));
@@ -104,7 +104,7 @@ void StoreLogDirs(const LogDirs::Directory& metadata, const std::vector<LogDirs:
   for (const LogDirs::Directory& one : present) absl::StrAppend(&text, one.id.ToString(), " ", one.path, "\n");
   // LockLogDirs guards a node that has nothing but its metadata directory, so most nodes need no file.
   if (present.size() == 1 && present.front().id == metadata.id) text.clear();
-  if (text == ReadLogDirs(metadata, common.files)) return;
+  if (const absl::StatusOr<std::string> old = ReadLogDirs(metadata, common.files); old.ok() && *old == text) return;
   const absl::Status stored = storage::ReplaceFile(common.files, metadata.path, kLogDirsName, text);
   if (stored.ok()) return;
   common.log_sink->Write(LogLevel::kWarning, "node",

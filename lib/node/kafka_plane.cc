@@ -99,8 +99,12 @@ absl::Status KafkaPlane::Open() {
   if (!suspected.ok()) return suspected;
   std::set<std::string> ids;
   for (const LogDirs::Directory& directory : directories_) ids.insert(directory.id.ToString());
-  lost_ = std::make_shared<LostReplicas>(given_.files, home, records->is_blank, *journal_, ids);
-  partial_ = std::make_shared<PartialCopies>(given_.options->id, given_.files, home, ids);
+  absl::StatusOr<std::string> lost = ReadLostReplicas(given_.files, home);
+  if (!lost.ok()) return lost.status();
+  const absl::StatusOr<std::string> partial = ReadPartialCopies(given_.files, home);
+  if (!partial.ok()) return partial.status();
+  lost_ = std::make_shared<LostReplicas>(given_.files, home, *std::move(lost), records->is_blank, *journal_, ids);
+  partial_ = std::make_shared<PartialCopies>(given_.options->id, given_.files, home, *partial, ids);
   lost_metadata_ = std::make_unique<LostMetadata>(given_.files, home,
                                                   HasUnusedMetadataLog(*given_.options, given_.files), *journal_);
   broker::FormerDirectories former{.emptied = std::move(records->emptied)};

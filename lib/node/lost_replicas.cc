@@ -27,12 +27,6 @@ namespace {
 constexpr absl::string_view kLostReplicasName = "lost-replicas";
 constexpr uint64_t kLostReplicasBytesMax = 256u << 20;
 
-// A missing or unreadable file counts as empty.
-std::string ReadLostReplicas(FileSystem* files, const std::string& metadata_path) {
-  return storage::ReadFile(files, storage::JoinPath(metadata_path, kLostReplicasName), kLostReplicasBytesMax)
-      .value_or("");
-}
-
 // Release 0.5 drops the lines that begin with a question mark.
 constexpr absl::string_view kAllSuspectLine = "? *";
 constexpr absl::string_view kAllHeldLine = "?held *";
@@ -47,9 +41,9 @@ std::string HeldLine(const journal::PartitionKey& key) {
 }
 
 absl::Status AddLines(FileSystem* files, const std::string& metadata_path, const std::string& lines) {
-  const std::string listed = ReadLostReplicas(files, metadata_path);
-  if (listed.starts_with(lines)) return absl::OkStatus();
-  return storage::ReplaceFile(files, metadata_path, kLostReplicasName, lines + listed);
+  const absl::StatusOr<std::string> listed = ReadLostReplicas(files, metadata_path);
+  if (!listed.ok() || listed->starts_with(lines)) return listed.status();
+  return storage::ReplaceFile(files, metadata_path, kLostReplicasName, lines + *listed);
 }
 
 bool IsSoleReplica(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition) {
@@ -63,6 +57,10 @@ bool HasHadLossyElection(const MetadataImage& image, const PartitionInfo& partit
 }
 
 }  // namespace
+
+absl::StatusOr<std::string> ReadLostReplicas(FileSystem* files, const std::string& metadata_path) {
+  return storage::ReadFileIfPresent(files, storage::JoinPath(metadata_path, kLostReplicasName), kLostReplicasBytesMax);
+}
 
 absl::Status SuspectReplicasOf(const GivenUpDirectory& directory, FileSystem* files, const std::string& metadata_path) {
   const std::optional<journal::Placement> placement =
@@ -101,17 +99,15 @@ absl::Status SuspectReplicasOfUnnamed(const journal::Journal& journal, size_t em
       blank > 0 && newest.broker_epoch >= 0 && directories.size() - blank + emptied < newest.directories;
   if (!is_replaced) return absl::OkStatus();
   // An unused directory whose recovery has revoked its proof looks blank too, but has no former one to wait for.
-  const std::string listed = ReadLostReplicas(files, metadata_path);
-  if (!absl::StrContains(listed, kBlankLine) || absl::StrContains(listed, "?gone ")) return absl::OkStatus();
+  const absl::StatusOr<std::string> listed = ReadLostReplicas(files, metadata_path);
+  if (!listed.ok() || !absl::StrContains(*listed, kBlankLine) || absl::StrContains(*listed, "?gone "))
+    return listed.status();
   return SuspectAllReplicas(files, metadata_path);
 }
 
-LostReplicas::LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank, const journal::Journal& journal,
-                           const std::set<std::string>& directories)
-    : files_(files),
-      metadata_path_(std::move(metadata_path)),
-      is_blank_(is_blank),
-      listed_(ReadLostReplicas(files_, metadata_path_)) {
+LostReplicas::LostReplicas(FileSystem* files, std::string metadata_path, std::string listed, bool is_blank,
+                           const journal::Journal& journal, const std::set<std::string>& directories)
+    : files_(files), metadata_path_(std::move(metadata_path)), is_blank_(is_blank), listed_(std::move(listed)) {
   std::set<std::string> gone;
   if (is_blank_) suspects_.emplace(kAllSuspectLine);
   for (const absl::string_view line : absl::StrSplit(listed_, '\n')) {

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "base/mutex.h"
 #include "broker/journal/journal.h"
@@ -49,12 +50,15 @@ absl::Status NoteBlankDirectory(FileSystem* files, const std::string& metadata_p
 absl::Status SuspectReplicasOfUnnamed(const journal::Journal& journal, size_t emptied, FileSystem* files,
                                       const std::string& metadata_path);
 
+absl::StatusOr<std::string> ReadLostReplicas(FileSystem* files, const std::string& metadata_path);
+
 class LostReplicas {
  public:
+  // `listed` is from ReadLostReplicas.
   // `is_blank`: no data directory had been used before this start, so every replica is a suspect.
   // `directories` has their ids.
-  LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank, const journal::Journal& journal,
-               const std::set<std::string>& directories);
+  LostReplicas(FileSystem* files, std::string metadata_path, std::string listed, bool is_blank,
+               const journal::Journal& journal, const std::set<std::string>& directories);
 
   // Keeps the suspects that have no records among `stored`, and no other replica or no leader. `image` must be current.
   // Call it once: concurrent calls would share a temporary file.

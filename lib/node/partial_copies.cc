@@ -24,16 +24,17 @@ constexpr size_t kStaleShareMax = 64;
 
 }  // namespace
 
-PartialCopies::PartialCopies(NodeId self, FileSystem* files, std::string metadata_path,
+absl::StatusOr<std::string> ReadPartialCopies(FileSystem* files, const std::string& metadata_path) {
+  return storage::ReadFileIfPresent(files, storage::JoinPath(metadata_path, kPartialCopiesName),
+                                    kPartialCopiesBytesMax);
+}
+
+PartialCopies::PartialCopies(NodeId self, FileSystem* files, std::string metadata_path, absl::string_view lines,
                              const std::set<std::string>& directories)
     : self_(self),
       files_(files),
       metadata_path_(std::move(metadata_path)),
       directories_(absl::StrJoin(directories, " ") + "\n") {
-  const std::string text =
-      storage::ReadFile(files_, storage::JoinPath(metadata_path_, kPartialCopiesName), kPartialCopiesBytesMax)
-          .value_or("");
-  absl::string_view lines = text;
   if (!absl::ConsumePrefix(&lines, directories_)) return;
   for (const absl::string_view line : absl::StrSplit(lines, '\n')) {
     const std::pair<absl::string_view, absl::string_view> words = absl::StrSplit(line, ' ');

@@ -11,7 +11,7 @@
 //
 // The list is in the file `partial-copies` of the metadata directory, and holds only for the directories that it names.
 //
-// Thread-safe. The constructor and Add block, and so does OnMetadata when listed replicas are in sync.
+// Thread-safe. Add blocks, and so does OnMetadata when listed replicas are in sync.
 #ifndef QUORATE_NODE_PARTIAL_COPIES_H_
 #define QUORATE_NODE_PARTIAL_COPIES_H_
 
@@ -22,6 +22,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "base/mutex.h"
 #include "broker/journal/journal.h"
 #include "quorate/file_system.h"
@@ -29,10 +31,13 @@
 
 namespace quorate::node {
 
+absl::StatusOr<std::string> ReadPartialCopies(FileSystem* files, const std::string& metadata_path);
+
 class PartialCopies {
  public:
-  // `directories` has the ids of the data directories.
-  PartialCopies(NodeId self, FileSystem* files, std::string metadata_path, const std::set<std::string>& directories);
+  // `lines` is from ReadPartialCopies. `directories` has the ids of the data directories.
+  PartialCopies(NodeId self, FileSystem* files, std::string metadata_path, absl::string_view lines,
+                const std::set<std::string>& directories);
 
   // Call it once, with current metadata, and before the broker forgets which replicas began empty.
   absl::Status Add(const MetadataImage& image, const std::vector<journal::KnownPartition>& stored,

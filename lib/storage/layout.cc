@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "base/file_errors.h"
 #include "base/hard_links.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -51,6 +52,12 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path,
   }
   std::string contents;
   if (absl::Status status = (*file)->ReadAt(0, *size, &contents); !status.ok()) return status;
+  return contents;
+}
+
+absl::StatusOr<std::string> ReadFileIfPresent(FileSystem* files, const std::string& path, uint64_t size_max) {
+  absl::StatusOr<std::string> contents = ReadFile(files, path, size_max);
+  if (IsMissingFile(contents.status())) return std::string();
   return contents;
 }
 

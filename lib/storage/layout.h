@@ -66,6 +66,8 @@ absl::Status CorruptionError(absl::string_view path, absl::string_view what);
 
 // The whole file. `size_max` bounds what is read from a disk that may hold anything.
 absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path, uint64_t size_max);
+// Like ReadFile, but a missing file is empty. Any other failure stays one, so that it doesn't switch a guard off.
+absl::StatusOr<std::string> ReadFileIfPresent(FileSystem* files, const std::string& path, uint64_t size_max);
 // Makes `path` hold `contents`, durably; not atomic, and the name isn't synced.
 absl::Status WriteFile(FileSystem* files, const std::string& path, absl::string_view contents);
 // Replaces (or creates) `name` atomically and durably: temporary, sync, rename, sync of the directory.

@@ -1,11 +1,13 @@
 // A broker hears of its registration on two threads: in the controller's response, and in the metadata log. Virtual
 // time can't overlap them, so this node has real threads.
 #include <atomic>
+#include <cerrno>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "base/file_errors.h"
 #include "quorate/node.h"
 #include "storage/layout.h"
 #include "support/catch.h"
@@ -15,9 +17,7 @@
 namespace quorate::node {
 namespace {
 
-TEST_CASE("A broker lists its lost replicas once, even if metadata arrives meanwhile") {
-  constexpr absl::Duration kLimit = absl::Seconds(30);
-  const std::string list = "/data/lost-replicas";
+NodeOptions FormatSoleBroker(FileSystem* files) {
   NodeOptions options;
   options.id = NodeId(1);
   options.is_broker = options.is_controller = true;
@@ -31,8 +31,29 @@ TEST_CASE("A broker lists its lost replicas once, even if metadata arrives meanw
   identity.node_id = options.id;
   identity.directory_id = DirectoryId(Uuid(23, 24));
   identity.initial_voters = {Voter{{options.id, identity.directory_id}, options.bootstrap_servers, 0, 1}};
+  REQUIRE(FormatDirectory(files, "/data", identity).ok());
+  return options;
+}
+
+TEST_CASE("A broker doesn't start as if a list that it can't read were empty") {
+  const std::string list = GENERATE("/data/lost-replicas", "/data/partial-copies", "/data/log-dirs");
   testing::SimFileSystem files;
-  REQUIRE(FormatDirectory(&files, "/data", identity).ok());
+  const NodeOptions options = FormatSoleBroker(&files);
+  files.SetHook([&](const testing::FileCallInfo& call) {
+    return call.call == testing::FileCall::kOpen && call.path == list ? ErrnoError("open", list, EMFILE)
+                                                                      : absl::OkStatus();
+  });
+  NodeDependencies dependencies;
+  dependencies.files = &files;
+  const absl::StatusOr<std::unique_ptr<Node>> node = Node::Create(options, std::move(dependencies));
+  CHECK_THAT((node.ok() ? (*node)->Start() : node.status()).ToString(), matchers::Contains(list));
+}
+
+TEST_CASE("A broker lists its lost replicas once, even if metadata arrives meanwhile") {
+  constexpr absl::Duration kLimit = absl::Seconds(30);
+  const std::string list = "/data/lost-replicas";
+  testing::SimFileSystem files;
+  const NodeOptions options = FormatSoleBroker(&files);
 
   std::atomic<int> writers{0};
   std::unique_ptr<Node> node;
