@@ -182,6 +182,11 @@ void ScramTable::ForEach(absl::FunctionRef<bool(const ScramUser&)> visit) const 
   users_.ForEach([&](const Key&, const auto& user) { return visit(*user); });
 }
 
+uint64_t ScramTable::GenerationOf(absl::string_view name, ScramMechanism mechanism) const {
+  const uint64_t* const generation = generations_.Find(Key(std::string(name), mechanism));
+  return generation == nullptr ? 0 : *generation;
+}
+
 const Ref<ScramTable>& ScramSection::None() {
   static const auto* const none = new Ref<ScramTable>(MakeRef<ScramTable>());
   return *none;
@@ -194,13 +199,17 @@ absl::Status ScramSection::Apply(const ScramCredentialRecord& record, const Imag
     return Contradiction(
         absl::StrCat("a SCRAM credential of the user ", QuotedText(record.name), " is removed, but doesn't exist"));
   }
-  if (old != nullptr) TakeFrom(digest_, HashScramUser(**old));
+  const bool is_new = old == nullptr;
+  if (!is_new) TakeFrom(digest_, HashScramUser(**old));
+  ScramTable& table = table_.Mutable();
   if (record.credential.has_value()) {
     auto user = std::make_shared<const ScramUser>(ScramUser{record.name, record.mechanism, *record.credential});
     AddTo(digest_, HashScramUser(*user));
-    table_.Mutable().users_.Set(key, std::move(user));
+    table.users_.Set(key, std::move(user));
+    if (is_new) table.generations_.Set(key, ++table.last_generation_);
   } else {
-    table_.Mutable().users_.Erase(key);
+    table.users_.Erase(key);
+    table.generations_.Erase(key);
   }
   return absl::OkStatus();
 }

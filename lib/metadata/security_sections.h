@@ -167,11 +167,16 @@ class ScramTable : public RefCounted {
   [[nodiscard]] const ScramCredential* Find(absl::string_view name, ScramMechanism mechanism) const;
   // Visits the credentials in the order of name and mechanism, until `visit` returns false.
   void ForEach(absl::FunctionRef<bool(const ScramUser&)> visit) const;
+  // A number that a new password keeps, and a deletion doesn't; 0 if there is no such credential. It isn't stored, so
+  // only the tables since one snapshot's load can be compared.
+  [[nodiscard]] uint64_t GenerationOf(absl::string_view name, ScramMechanism mechanism) const;
 
  private:
   friend class ScramSection;
   using Key = std::pair<std::string, ScramMechanism>;
   PersistentMap<Key, std::shared_ptr<const ScramUser>> users_;
+  PersistentMap<Key, uint64_t> generations_;
+  uint64_t last_generation_ = 0;
 };
 
 class ScramSection {

@@ -213,7 +213,8 @@ std::shared_ptr<const CredentialWatch> SaslAccounts::WatchCredential(SaslMechani
   return watch;
 }
 
-void SaslAccounts::CloseConnectionsOfDeleted() const {
+void SaslAccounts::CloseConnectionsOfDeleted(
+    absl::FunctionRef<bool(SaslMechanism, absl::string_view user)> was_replaced) const {
   std::map<std::pair<SaslMechanism, std::string>, std::vector<std::shared_ptr<const CredentialWatch>>> by_credential;
   {
     const MutexLock lock(mutex_);
@@ -222,7 +223,8 @@ void SaslAccounts::CloseConnectionsOfDeleted() const {
     }
   }
   for (const auto& [credential, watches] : by_credential) {
-    if (!CredentialOf(credential.first, credential.second).stored_key.empty()) continue;
+    const auto& [mechanism, user] = credential;
+    if (!CredentialOf(mechanism, user).stored_key.empty() && !was_replaced(mechanism, user)) continue;
     for (const auto& watch : watches) watch->close(CredentialWasDeleted());
   }
 }

@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "base/mutex.h"
@@ -102,8 +103,8 @@ class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
   // inside this call. The result is null for a mechanism whose credentials can't be deleted while the node runs.
   [[nodiscard]] std::shared_ptr<const CredentialWatch> WatchCredential(SaslMechanism mechanism, absl::string_view user,
                                                                        CloseConnection close) const;
-  // Call it once the lookup shows a change of the users.
-  void CloseConnectionsOfDeleted() const;
+  // Call it once the lookup shows a change of the users. `was_replaced` names those that were deleted and added again.
+  void CloseConnectionsOfDeleted(absl::FunctionRef<bool(SaslMechanism, absl::string_view user)> was_replaced) const;
 
   // The user as which the nodes log in to each other here. Its connections stay open, because the operator needs the
   // quorum to add it again. Set it before the accounts are shared.

@@ -60,8 +60,16 @@ void AccessControl::OnImage(const MetadataImage& image, const MetadataDelta& del
     });
   }
   if (const auto& users = image.state().scram().table(); users.get() != scram_users_.get()) {
-    scram_users_ = users;
-    for (const auto& accounts : accounts_) accounts->CloseConnectionsOfDeleted();
+    const auto before = std::exchange(scram_users_, users);
+    // A node that lags applies a deletion together with the credential's successor, and a snapshot doesn't show it.
+    const auto was_replaced = [&](SaslMechanism mechanism, absl::string_view user) {
+      const auto scram = static_cast<ScramMechanism>(mechanism);
+      const ScramCredential* const old = before.get() == nullptr ? nullptr : before->Find(user, scram);
+      const ScramCredential* const now = users->Find(user, scram);
+      if (old == nullptr || now == nullptr) return false;
+      return delta.everything ? *old != *now : before->GenerationOf(user, scram) != users->GenerationOf(user, scram);
+    };
+    for (const auto& accounts : accounts_) accounts->CloseConnectionsOfDeleted(was_replaced);
   }
   if (delta.everything || !delta.broker_configs.empty()) {
     const std::optional<int64_t> rate =

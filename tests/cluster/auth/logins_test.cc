@@ -7,13 +7,17 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/auth/access_control.h"
 #include "cluster/server/test_client.h"
+#include "metadata/image_builder.h"
+#include "metadata/image_state.h"
 #include "net/certificates.h"
 #include "node/member_start.h"
 #include "quorate/admin_client.h"
 #include "quorate/blocking.h"
 #include "quorate/cluster_member.h"
 #include "quorate/producer.h"
+#include "quorate/system.h"
 #include "quorate/test_cluster.h"
 #include "security/sasl.h"
 #include "support/catch.h"
@@ -86,6 +90,46 @@ TEST_CASE("A deleted credential's connections close, and no others", "[logins]")
   CHECK(of_alice.IsClosed());
   CHECK(testing::WaitUntil([&] { return !list_topics().ok(); }, kLoginsWait));
   CHECK(of_bob.Ask<wire::MetadataResponse>(wire::MetadataRequest(), 12).brokers.size() == 1);
+}
+
+TEST_CASE("A node that applies a deletion and a new credential at once closes the old connections", "[logins]") {
+  MetadataImagePtr image = MetadataImage::Empty();
+  const auto accounts = std::make_shared<security::SaslAccounts>(
+      SaslServerOptions{{SaslMechanism::kScramSha256}},
+      [&](SaslMechanism /*mechanism*/, absl::string_view user) {
+        return std::optional(*image->state().scram().table()->Find(user, ScramMechanism::kSha256));
+      },
+      "");
+  node::AccessControl access(NodeOptions(), SystemClock(), NullLogSink());
+  access.WatchCredentials(accounts);
+  const auto apply = [&](const std::vector<std::optional<ScramCredential>>& credentials, bool is_snapshot) {
+    metadata::ImageBuilder builder(is_snapshot ? MetadataImage::Empty() : image);
+    for (const auto& credential : credentials)
+      REQUIRE(builder.Replay(metadata::ScramCredentialRecord{"alice", ScramMechanism::kSha256, credential}).ok());
+    image = std::move(builder).Build({}).image;
+    MetadataDelta delta;
+    delta.everything = is_snapshot;
+    access.OnImage(*image, delta);
+  };
+  const ScramCredential leaked{"salt", "leaked", "leaked"};
+  const ScramCredential renewed{"pepper", "renewed", "renewed"};
+  apply({leaked}, true);
+  bool is_closed = false;
+  const auto watch = accounts->WatchCredential(SaslMechanism::kScramSha256, "alice",
+                                               [&](const absl::Status& /*why*/) { is_closed = true; });
+  SECTION("a new password alone closes nothing") {
+    apply({leaked}, true);
+    apply({renewed}, false);
+    CHECK_FALSE(is_closed);
+  }
+  SECTION("both records") {
+    apply({std::nullopt, renewed}, false);
+    CHECK(is_closed);
+  }
+  SECTION("a snapshot") {
+    apply({renewed}, true);
+    CHECK(is_closed);
+  }
 }
 
 TEST_CASE("The HTTP port names only what User:ANONYMOUS may describe", "[logins]") {
