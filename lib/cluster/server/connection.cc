@@ -1,5 +1,6 @@
 #include "cluster/server/connection.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -18,8 +19,11 @@ namespace quorate::kafka {
 namespace {
 
 // Limits on the requests that one connection has in flight. A single request may exceed the byte limit if no other
-// request is in flight. For comparison, Kafka's producers keep at most five requests in flight by default.
-constexpr size_t kPipelinedRequestsMax = 32;
+// request is in flight. A producer with acks=1 may set no limit itself, and each of its requests waits for the ISR.
+constexpr size_t kPipelinedRequestsMax = 1024;
+// A small request takes more memory than its bytes, so those beyond a connection's first ones share a limit.
+constexpr size_t kOwnRequestsMax = 32;
+constexpr size_t kSharedRequestsMax = 16 * kPipelinedRequestsMax;
 constexpr size_t kPipelinedBytesMax = 32u << 20;
 
 std::unique_ptr<Login> NewLogin(const ServerOptions& options, const std::string& listener) {
@@ -198,6 +202,7 @@ void Connection::OnClosed(absl::Status why) {
     const MutexLock lock(mutex_);
     closed_ = true;
     in_flight.swap(in_flight_);
+    CountSharedLocked();
     held.swap(held_);
     stream_ = nullptr;
     thread_->Cancel(mute_timer_);
@@ -317,13 +322,21 @@ bool Connection::MayBeginLocked(const Request& request) const {
   const bool pipelined =
       request.row->options.pipelined || (request.row->options.pipelined_for_brokers && may_be_node_ &&
                                          absl::StartsWith(request.call.context.client_id, kBrokerClientId));
-  return pipelined && in_flight_.size() < kPipelinedRequestsMax &&
-         in_flight_bytes_ + request.bytes() <= kPipelinedBytesMax;
+  const size_t limit = state_->shared_requests < kSharedRequestsMax ? kPipelinedRequestsMax : kOwnRequestsMax;
+  return pipelined && in_flight_.size() < limit && in_flight_bytes_ + request.bytes() <= kPipelinedBytesMax;
 }
 
 void Connection::BeginLocked(const std::shared_ptr<Request>& request) {
   in_flight_.push_back(request);
   in_flight_bytes_ += request->bytes();
+  CountSharedLocked();
+}
+
+void Connection::CountSharedLocked() {
+  const size_t shared = in_flight_.size() - std::min(in_flight_.size(), kOwnRequestsMax);
+  if (shared > shared_requests_) state_->shared_requests += shared - shared_requests_;
+  if (shared < shared_requests_) state_->shared_requests -= shared_requests_ - shared;
+  shared_requests_ = shared;
 }
 
 // Handles the request. If a QUORATE_INVARIANT fails in the handler, the connection is closed, because its later
@@ -510,6 +523,7 @@ void Connection::OnEnded() {
       }
       ended.push_back(std::move(request));
     }
+    CountSharedLocked();
     // Send under the lock, so that a later response can't overtake these.
     if (!responses.empty()) stream_->Send(std::move(responses));
     if (refused != nullptr || (finishing_ && !closed_ && in_flight_.empty())) {

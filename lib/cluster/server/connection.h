@@ -95,6 +95,7 @@ struct ServerState {
   net::ByteBudget waiting{MemoryBudget::OfProcess().one_message()};
   net::ByteBudget waiting_brokers{2 * MemoryBudget::OfProcess().one_message()};
   net::LogThrottle throttle{absl::Seconds(10)};
+  std::atomic<size_t> shared_requests{0};  // in flight beyond each connection's own limit
   std::atomic<uint64_t> requests{0};
   std::atomic<uint64_t> refused_requests{0};
   std::atomic<uint64_t> logins{0};
@@ -155,6 +156,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   [[nodiscard]] bool MayBeginLocked(const Request& request) const QUORATE_REQUIRES(mutex_);
   void BeginLocked(const std::shared_ptr<Request>& request) QUORATE_REQUIRES(mutex_);
+  void CountSharedLocked() QUORATE_REQUIRES(mutex_);  // call it after each change of in_flight_
   enum class Completion : uint8_t {
     kOnlyRequest,      // no other request is in flight
     kOneOfSeveral,     // other requests are in flight
@@ -189,6 +191,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   std::shared_ptr<net::FrameStream> stream_ QUORATE_GUARDED_BY(mutex_);
   std::deque<std::shared_ptr<Request>> in_flight_ QUORATE_GUARDED_BY(mutex_);  // in arrival order
   size_t in_flight_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
+  size_t shared_requests_ QUORATE_GUARDED_BY(mutex_) = 0;  // this connection's part of ServerState::shared_requests
   // A request that can't begin yet, because earlier requests are in flight or the client is throttled. The connection
   // reads nothing more until this request begins.
   std::shared_ptr<Request> held_ QUORATE_GUARDED_BY(mutex_);

@@ -109,6 +109,18 @@ TEST_CASE("A connection's bytes in flight are limited, and reading resumes after
   for (int i = 0; i < kRequests; ++i) flood.client.Receive<ProduceResponse>(9, i);
 }
 
+TEST_CASE("A producer without a limit of its own keeps hundreds of small requests in flight", "[kafka]") {
+  constexpr int kAtOnce = 1024;
+  Keeper keeper;
+  TestPort port(keeper.Table());
+  Flood flood(port.port(), kAtOnce + 1, 0);
+  REQUIRE(WaitUntil([&] { return keeper.seen >= kAtOnce; }, absl::Seconds(20)));
+  TestClient(port.port()).Ask<MetadataResponse>(MetadataRequest(), 9, 0);
+  CHECK(keeper.seen == kAtOnce);
+  keeper.AnswerAll();
+  CHECK(WaitUntil([&] { return keeper.seen > kAtOnce; }, absl::Seconds(20)));
+}
+
 TEST_CASE("All connections share a byte budget, and each makes progress eventually", "[kafka]") {
   constexpr size_t kRequestBytes = 1u << 20;
   constexpr int kClients = 8;
