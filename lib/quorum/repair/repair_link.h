@@ -54,7 +54,7 @@ struct RepairResponse {
 
 Bytes EncodeRepair(const RepairRequest& request);
 Bytes EncodeRepair(const RepairResponse& response);
-// nullopt for a message of another kind, and for invalid bytes. Release 0.3 answers with an empty probe.
+// nullopt for a message of another kind, and for invalid bytes.
 std::optional<RepairRequest> RepairRequestIn(const Message& message);
 std::optional<RepairResponse> RepairResponseIn(const Message& message);
 // The id that RepairLink::Ask was called with, which differs from the sender's for a bootstrap server.
