@@ -28,7 +28,7 @@
 #include "service/member/port_watch.h"
 #include "service/member/run_until_signalled.h"
 #include "service/member/safe_start.h"
-#include "transport/tcp_server.h"
+#include "transport/tcp_listener.h"
 
 namespace quorate {
 namespace multiraft {
@@ -280,7 +280,7 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   around->listener = *std::move(made);
   TcpListener* const listener = around->listener.get();
   // As on a member, the application's methods count as administration.
-  if (transport::MethodGuard& guard = listener->tcp_server()->guard(); guard.restricts_anonymous()) {
+  if (transport::MethodGuard& guard = transport::ServerOf(*listener).guard(); guard.restricts_anonymous()) {
     guard.SetWrapper([](const std::string& method, RpcHandler handler) {
       return transport::IsLibraryMethod(method) ? std::move(handler) : transport::RefuseAnonymous(std::move(handler));
     });
@@ -325,9 +325,6 @@ std::vector<std::string> FindLimitFaults(const QuorumHostOptions& options) {
   if (options.host_timeout < absl::Milliseconds(50) || options.host_timeout > absl::Hours(1)) {
     problems.push_back(
         absl::StrCat("host_timeout is ", absl::FormatDuration(options.host_timeout), ", allowed are 50ms to 1h"));
-  }
-  if (options.level_max < kQuorumLevelMin) {
-    problems.push_back(absl::StrCat("level_max is ", options.level_max, ", levels start at ", kQuorumLevelMin));
   }
   return problems;
 }

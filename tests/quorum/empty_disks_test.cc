@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/election_state.h"
 #include "quorate/limits.h"
 #include "quorate/quorum_recovery.h"
 #include "quorum/quorum_cluster.h"
@@ -55,9 +56,9 @@ class EmptyDisks : public QuorumCluster {
     storage.executors = &executors;
     const auto directory = DataDirectory::Open(storage).value();
     const auto store = directory->MakeElectionStateStore();
-    ElectionState state = store->Load().value().value();
+    ElectionState state = LoadElectionState(*store).value().value();
     state.standing = {};
-    REQUIRE(executors.Await<absl::Status>([&](auto done) { store->Store(state, std::move(done)); }).ok());
+    REQUIRE(executors.Await<absl::Status>([&](auto done) { StoreElectionState(*store, state, std::move(done)); }).ok());
   }
   std::vector<Voter> Seats(int count) {
     std::vector<Voter> voters;
@@ -223,7 +224,6 @@ TEST_CASE("A voter that answered before the founding completes a majority, altho
       if (asks || message.IsResponse()) inner_->Send(std::move(message));
     }
     void Stop() override { inner_->Stop(); }
-    [[nodiscard]] bool carries_standing() const override { return true; }
     bool asks = false;
 
    private:
@@ -257,29 +257,6 @@ TEST_CASE("An empty majority waits for the silent member", "[quorum]") {
   cluster.WriteToAll("1");
   cluster.CrashAll();
   cluster.Run({1, 2});
-  CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
-}
-
-TEST_CASE("An empty majority waits for the silent member also on a transport without the standing", "[quorum]") {
-  class Plain final : public Transport {
-   public:
-    explicit Plain(std::unique_ptr<Transport> inner) : inner_(std::move(inner)) {}
-    absl::Status Start(const TransportIdentity& self, PeerHandler* handler) override {
-      return inner_->Start(self, handler);
-    }
-    void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
-    void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
-    void Send(Message message) override { inner_->Send(std::move(message)); }
-    void Stop() override { inner_->Stop(); }
-
-   private:
-    const std::unique_ptr<Transport> inner_;
-  };
-  EmptyDisks cluster(3);
-  cluster.wrap_transport = [](std::unique_ptr<Transport> inner) { return std::make_unique<Plain>(std::move(inner)); };
-  cluster.Run({1, 2});
-  CHECK(cluster.StaysLeaderless());
-  cluster.Run({3});
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
 }
 
@@ -478,11 +455,6 @@ TEST_CASE("A member keeps its committed records from voters that start from olde
 
 TEST_CASE("A member that a restored leader has contradicted takes no snapshot from it", "[quorum]") {
   EmptyDisks cluster(1);
-  // From level 3 on, the lineage shows the conflict before a snapshot is offered (M-93).
-  cluster.adjust = [usual = cluster.adjust](QuorumOptions& options) {
-    if (usual) usual(options);
-    options.level_max = 2;
-  };
   cluster.AddMember();
   cluster.segment_bytes = 8192;
   cluster.Run({1, 2});
@@ -494,6 +466,12 @@ TEST_CASE("A member that a restored leader has contradicted takes no snapshot fr
   cluster.Run({1});
   REQUIRE(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
   cluster.Crash(2);
+  // The lineage would show the conflict before a snapshot is offered (M-93), but it has only the last 32 epochs.
+  for (int epoch = 0; epoch < 40; ++epoch) {
+    cluster.Crash(1);
+    cluster.Run({1});
+    REQUIRE(cluster.AwaitLeader() == 1);
+  }
   for (int round = 0; round < 4; ++round) {
     for (int i = 0; i < 100; ++i) REQUIRE(cluster.Propose(1, {"100"}).ok());
     REQUIRE(cluster.TakeSnapshot(1).ok());

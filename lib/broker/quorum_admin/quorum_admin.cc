@@ -21,7 +21,6 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/system.h"
 #include "quorate/transport_adapters.h"
-#include "transport/grpc_start.h"
 
 namespace quorate {
 namespace {
@@ -36,8 +35,6 @@ using requests::Row;
 using requests::TransferLeadershipRequest;
 
 constexpr absl::Duration kLeaderCheckInterval = absl::Milliseconds(50);
-// Members of an earlier release would refuse a request with a stamp.
-constexpr int16_t kAdminStampsLevel = 4;
 
 absl::Status Stopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this member is stopping"); }
 
@@ -145,9 +142,7 @@ class Core {
           now.leader == kNoNode ? "no leader is known" : absl::StrCat("node ", now.leader.value(), " leads");
       return std::move(reply)(MakeError(detail, absl::StrCat("node ", now.self.id.value(), " doesn't lead; ", who)));
     }
-    std::string payload = call.payload;
-    if (now.level >= kAdminStampsLevel)
-      payload.insert(0, requests::EncodeStamp({now.cluster_id, now.leader, now.epoch, now.self.id}));
+    std::string payload = requests::EncodeStamp({now.cluster_id, now.leader, now.epoch, now.self.id}) + call.payload;
     requests::MarkForwarded(&payload);
     std::unique_lock<std::mutex> lock(mutex_);
     if (rpc_ == nullptr) {
@@ -232,7 +227,7 @@ absl::StatusOr<std::unique_ptr<QuorumAdmin>> QuorumAdmin::Create(QuorumAdminOpti
                      "QuorumAdminOptions::node and QuorumAdminOptions::listener must both be set");
   }
   if (options.rpc == nullptr) {
-    absl::StatusOr<std::unique_ptr<RpcClient>> rpc = transport::NewTcpOrGrpcRpcClient({});
+    absl::StatusOr<std::unique_ptr<RpcClient>> rpc = NewTcpRpcClient();
     if (!rpc.ok()) return rpc.status();
     options.rpc = *std::move(rpc);
   }
