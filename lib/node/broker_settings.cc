@@ -10,8 +10,11 @@
 
 namespace quorate::node {
 
-controller::ControllerConfig ControllerConfigOf(const NodeOptions& options) {
+controller::ControllerConfig ControllerConfigOf(const NodeOptions& options, const ClusterId& cluster_id,
+                                                std::vector<ScramUser> first_users) {
   controller::ControllerConfig config;
+  config.cluster_id = cluster_id;
+  config.bootstrap_users = std::move(first_users);
   config.self = options.id;
   config.controller_listeners = options.controller_listener_names;
   config.broker_session_timeout = options.broker_session_timeout;

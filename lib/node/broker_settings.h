@@ -4,6 +4,8 @@
 #ifndef QUORATE_NODE_BROKER_SETTINGS_H_
 #define QUORATE_NODE_BROKER_SETTINGS_H_
 
+#include <vector>
+
 #include "cluster/replication/replicas_options.h"
 #include "config/keys.h"
 #include "controller/config.h"
@@ -11,8 +13,9 @@
 
 namespace quorate::node {
 
-// Leaves out what only the node's storage knows: the cluster's id, and its first users.
-controller::ControllerConfig ControllerConfigOf(const NodeOptions& options);
+// Only the node's storage knows the cluster's id and its first users.
+controller::ControllerConfig ControllerConfigOf(const NodeOptions& options, const ClusterId& cluster_id = {},
+                                                std::vector<ScramUser> first_users = {});
 
 broker::ReplicasOptions ReplicasOptionsOf(const NodeOptions& options, const config::Values& properties);
 

@@ -40,14 +40,6 @@ namespace {
 constexpr absl::Duration kCatchUpMax = absl::Minutes(1);  // then it asks again how far it has to go
 constexpr absl::Duration kCatchUpAgain = absl::Milliseconds(100);
 
-controller::ControllerConfig MakeControllerConfig(const NodeOptions& options, const ClusterId& cluster_id,
-                                                  const ScramUsers& scram_users) {
-  controller::ControllerConfig config = ControllerConfigOf(options);
-  config.bootstrap_users = scram_users.formatted();
-  config.cluster_id = cluster_id;
-  return config;
-}
-
 absl::Status Done(const requests::Nothing&) { return absl::OkStatus(); }
 
 }  // namespace
@@ -65,9 +57,9 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
       executor_(dependencies_.executors->MakeSerial("quorate-node")),
       hub_(
           apply_.get(), [this](absl::Status why) { HaltBecause(std::move(why)); }, dependencies_.clock),
-      active_controller_(options_.id, MakeControllerConfig(options_, quorum_options_.cluster_id, *scram_users_),
-                         options_.metadata_idle_interval, dependencies_.clock, dependencies_.random,
-                         dependencies_.log_sink),
+      active_controller_(
+          options_.id, ControllerConfigOf(options_, quorum_options_.cluster_id, scram_users_->formatted()),
+          options_.metadata_idle_interval, dependencies_.clock, dependencies_.random, dependencies_.log_sink),
       applier_(&slot_,
                ApplierEvents{
                    [this](const MetadataImagePtr& image, MetadataDelta delta) { OnImage(image, std::move(delta)); },

@@ -55,11 +55,11 @@ TEST_CASE("A status from outside quorate counts as a connection error, unless th
 }
 
 TEST_CASE("Kafka's transient errors are retriable") {
-  for (const int16_t error : {3, 5, 6, 7, 13, 14, 15, 16, 19, 20, 35, 56, 74, 75, 78, 88}) {
+  for (const int16_t error : {3, 5, 6, 7, 13, 14, 15, 16, 19, 20, 56, 74, 75, 78, 88}) {
     INFO(error);
     CHECK(RetryConditionOfKafkaError(error) != RetryCondition::kNone);
   }
-  for (const int16_t error : {-1, 0, 1, 2, 10, 17, 18, 22, 25, 36, 42, 45, 47, 87}) {
+  for (const int16_t error : {-1, 0, 1, 2, 10, 17, 18, 22, 25, 35, 36, 42, 45, 47, 87}) {
     INFO(error);
     CHECK(RetryConditionOfKafkaError(error) == RetryCondition::kNone);
   }
