@@ -100,7 +100,11 @@ struct ThreeReplicas {
 TEST_CASE("One clock that is days ahead deletes no records", "[deletion]") {
   ThreeReplicas three(/*compacts=*/false);
   three.Put("key", "1");
-  three.Churn(1);
+  three.Churn(3);
+  for (const int id : {1, 2, 3}) {  // only what is older than the process ages by the wall clock
+    three.Stop(id);
+    three.Start(id);
+  }
   const int wrong = GENERATE(false, true) ? three.Leader() : three.Follower();
   if (GENERATE(false, true)) three.Stop(three.Follower() % 3 + 1);
   three.cluster.node(wrong).clock.ahead = kEightDays;

@@ -87,6 +87,12 @@ def clients_fill_the_ports(service: Service) -> None:
 @row()
 def no_descriptor_left(service: Service) -> None:
     service.found(descriptors=DESCRIPTORS)
+    if service.kind == "cluster":  # a call to a new leader would need a connection
+        def leaders_at(node: int) -> set[str]:
+            return {service[node].ask("leader", partition).text for partition in range(service.partitions)}
+
+        eventually("each instance leads a partition", lambda: all(leaders_at(n) == set(map(str, IDS)) for n in IDS))
+        service.await_service(*IDS, rounds=1)
     for node in IDS:
         service[node].ask("lack", "descriptors", 100_000).must()
     for node in 10 * IDS:
