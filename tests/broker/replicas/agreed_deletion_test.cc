@@ -100,8 +100,9 @@ struct ThreeReplicas {
 TEST_CASE("One clock that is days ahead deletes no records", "[deletion]") {
   ThreeReplicas three(/*compacts=*/false);
   three.Put("key", "1");
-  three.Churn(3);
-  for (const int id : {1, 2, 3}) {  // only what is older than the process ages by the wall clock
+  three.Churn(1);
+  three.cluster.RunFor(absl::Minutes(1));  // a record counts as appended when it reaches its segment
+  for (const int id : {1, 2, 3}) {         // only what is older than the process ages by the wall clock
     three.Stop(id);
     three.Start(id);
   }

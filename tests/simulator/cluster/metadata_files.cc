@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "quorate/batch.h"
 #include "quorate/storage_adapters.h"
@@ -42,7 +43,9 @@ std::vector<MetadataPiece> IntactPieces(Disk& disk, const std::string& directory
   for (const std::string& name : disk.List(directory).value_or(std::vector<std::string>())) {
     const std::string path = storage::JoinPath(directory, name);
     if (const std::optional<Offset> base = storage::ParseSegmentName(name)) {
-      AddIntactFrames(path, Bytes::FromString(disk.Contents(path)), {identity->directory_id, *base}, &pieces);
+      std::string contents = disk.Contents(path);
+      storage::UnmaskSegment(&contents, /*key=*/std::nullopt, *base, /*cluster_hash=*/0);  // no fault hits a header
+      AddIntactFrames(path, Bytes::FromString(std::move(contents)), {identity->directory_id, *base}, &pieces);
     } else if (const std::optional<LogPosition> id = storage::ParseSnapshotName(name)) {
       const Bytes file = Bytes::FromString(disk.Contents(path));
       if (HasOnlyIntactBatches(file)) pieces.push_back({path, 0, file.size(), Offset(0), id->end, true});
