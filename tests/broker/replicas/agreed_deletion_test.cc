@@ -101,8 +101,10 @@ TEST_CASE("One clock that is days ahead deletes no records", "[deletion]") {
   ThreeReplicas three(/*compacts=*/false);
   three.Put("key", "1");
   three.Churn(1);
-  three.cluster.RunFor(absl::Minutes(1));  // a record counts as appended when it reaches its segment
-  for (const int id : {1, 2, 3}) {         // only what is older than the process ages by the wall clock
+  for (const int id : {1, 2, 3}) {  // only what has reached its segment before the start ages by the wall clock
+    bool is_settled = false;
+    three.cluster.node(id).journal->Settle(absl::Minutes(1), [&](const absl::Status& done) { is_settled = done.ok(); });
+    REQUIRE(three.cluster.RunUntil([&] { return is_settled; }, absl::Minutes(1)));
     three.Stop(id);
     three.Start(id);
   }
