@@ -156,6 +156,9 @@ class Restores {
   void Answered(Client& client, const absl::StatusOr<Proposed>& proposed) {
     client.waits = false;
     if (ReasonOf(proposed.status()) == Reason::kSessionExpired) client = {};
+    // A client repeats only the same bytes, so another one must have used its number.
+    if (ReasonOf(proposed.status()) == Reason::kInvalidArgument)
+      quorum_.Fail("I-91", absl::StrCat("write ", client.write, " is refused: ", proposed.status().message()));
     if (!proposed.ok()) return;
     if (proposed->results.at(0) != absl::StrCat(client.write)) {
       quorum_.Fail("I-91", absl::StrCat("write ", client.write, " got the result of write ", proposed->results[0]));
