@@ -3,7 +3,7 @@
     upgrade.py QUORATE PROGRAM OLD_PROGRAM [KIND…]
 
 Both programs are entry_point. Every process writes and reads throughout, and so does a client of each release. A
-member and a cluster also run on SQLite with migrations.
+member and a cluster also run on SQLite with migrations, and each entry point with TLS.
 """
 
 import re
@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager
 
-from rig import CLIENT, IDS, KINDS, Service, each, eventually, require, service
+from rig import CLIENT, IDS, KINDS, Process, Service, each, eventually, require, service
 from rows import NO_CLIENT
 
 # isort: split
@@ -49,15 +49,28 @@ def install(made: Service, node: int, program: str, *, wipes: bool = False, **se
         made.await_in_sync()
 
 
+def use_tls(made: Service) -> None:
+    key, trust = made.folder / "key", made.folder / "trust"
+    issuer = made.processes[CLIENT] = Process([NEW, "kind=client"], made.folder / "issuer.log")
+    issuer.ask("certify", trust, key, 3600).must()
+    made.kill(CLIENT)
+    made.settings |= {"key": key, "trust": trust}
+    (made.folder / "tool.properties").write_text(
+        f"security.protocol=SSL\nssl.keystore.location={key}\nssl.truststore.location={trust}\n")
+
+
 def is_at(made: Service, levels: Levels) -> bool:
     if made.kind in ("member", "host"):
         return int(made[1].ask("level").must()) == levels.quorum
-    level = re.findall(r"quorate\.version\s.*FinalizedVersionLevel: (\d+)", made.tool("features", "describe"))
+    login = ("--command-config", made.folder / "tool.properties") if "key" in made.settings else ()
+    level = re.findall(r"quorate\.version\s.*FinalizedVersionLevel: (\d+)", made.tool("features", "describe", *login))
     return level == [str(levels.version)]
 
 
-def upgrade(kind: str, **settings: object) -> None:
+def upgrade(kind: str, *, has_tls: bool = False, **settings: object) -> None:
     with service(kind, QUORATE, OLD) as made:
+        if has_tls:
+            use_tls(made)
         made.found(log_bytes=5000, segment_bytes=8192, **settings)  # the logs roll and are trimmed at both levels
         if kind not in NO_CLIENT:
             made.start_client(CLIENT - 1, OLD)
@@ -78,7 +91,7 @@ def upgrade(kind: str, **settings: object) -> None:
         for event in ("halt", "history_conflict"):
             require(f"event={event} " not in made.logs(), f"a process has logged event={event}")
         outcomes = list(made.writes.values())
-        name = f"{kind} on SQLite" if settings else kind
+        name = f"{kind} on SQLite" if settings else f"{kind} with TLS" if has_tls else kind
         print(f"{name}: {outcomes.count('ok')} of {len(outcomes)} writes were acknowledged, and are there", flush=True)
 
 
@@ -115,6 +128,7 @@ if __name__ == "__main__":
     with ProcessPoolExecutor(2) as processes:
         kinds = sys.argv[4:] or KINDS
         runs = [processes.submit(upgrade, kind) for kind in kinds]
+        runs += [processes.submit(upgrade, kind, has_tls=True) for kind in kinds]
         runs += [processes.submit(upgrade, kind, release=2) for kind in kinds if kind in ("member", "cluster")]
         runs += [processes.submit(upgrade_from_level_5, kind) for kind in kinds if kind in ("member", "host")]
         runs += [processes.submit(upgrade_onto_new_disks, kind) for kind in kinds if kind in ("host", "cluster")]

@@ -106,10 +106,11 @@ std::vector<Mutant> AllMutants() {
       {"B-17", "a follower keeps a log that starts past an unclean leader's log end", {"rejoins"}, unclean_leader},
       {"B-21", "a starting broker applies retention using stale metadata", loses, {CleansOften, {{kStalePolicy}}}},
       {"B-22", "a starting broker compacts using stale metadata", loses, {ReplicasCleanOften, {{kStalePolicy}}}},
+      // Only records from before a start age by the wall clock.
       {"B-23",
        "each replica applies retention by its own clock",
        loses,
-       {IsReplicated, {{kIdle}, {kClockLeap}, {kClockLeap}}}},
+       {IsReplicated, {{kIdle}, {kIdle}, {kRestartAll}, {kClockLeap}, {kClockLeap}}}},
       {"B-31", "a leader doesn't resign when its disk writes fail", stalls, {IsReplicated, {}, kFullDisk}},
       {"B-32", "a failed replica never opens its log again", {"rejoins", "writable"}, {IsReplicated, {}, kFullDisk}},
       {"B-33", "a leader whose disk hangs keeps leading", stalls, {HasLongTimeouts, {}, kHungDisk}},
