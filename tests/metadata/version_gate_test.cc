@@ -31,7 +31,8 @@ TEST_CASE("Only the metadata of an existing cluster can be below the lowest quor
   ImageBuilder builder(MetadataImage::Empty());
   REQUIRE(builder.Replay(FeatureLevelRecord{std::string(kMetadataVersionFeature), kMetadataVersionMax}).ok());
   REQUIRE(builder.Replay(FeatureLevelRecord{std::string(kQuorateVersionFeature), level}).ok());
-  CHECK(IsBelowMinVersion(*std::move(builder).Build({Offset(2), Epoch(1)}).image) == (level < kQuorateVersionMin));
+  const MetadataImagePtr image = std::move(builder).Build({Offset(2), Epoch(1)}).image;
+  CHECK(IsBelowMinVersion(*image) == (level < kQuorateVersionMin));
 }
 
 }  // namespace

@@ -141,8 +141,9 @@ int32_t ServerConnections::ServerTimeoutMs(const Server& server) {
 absl::Status ServerConnections::StartThread() {
   if (thread_ != nullptr) return absl::OkStatus();
   absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start();
-  if (thread.ok()) thread_ = *std::move(thread);
-  return thread.status();
+  if (!thread.ok()) return thread.status();
+  thread_ = *std::move(thread);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::shared_ptr<ClientConnection>> ServerConnections::TakeConnection(const Endpoint& endpoint) {
