@@ -130,7 +130,7 @@ class EngineCore : public Core {
   // founds the quorum.
   virtual void AgreeOnLevel(int16_t level) = 0;
   virtual NotedLevel level() const = 0;
-  // Leader, from level 3 on: notes in the log that a replica joins by itself only to replace a voter's lost disk.
+  // Leader: notes in the log that a replica joins by itself only to replace a voter's lost disk.
   virtual void CloseMembership() = 0;
 
   // ---- Snapshots ----
