@@ -89,6 +89,7 @@ Controller::Controller(ControllerConfig config, Random& random)
 void Controller::Claim(MetadataImagePtr committed, Epoch epoch, Instant now) {
   uncommitted_ = std::move(committed);
   epoch_ = epoch;
+  first_version_ = HighestVersion(config_);
   unmarked_ = 0;
   suspicions_.Clear();
   balance_.Begin(now);
@@ -154,14 +155,16 @@ absl::StatusOr<Decision<Response>> Controller::Make(const RequestContext& ctx, D
 void Controller::ReachMinVersion(Draft& draft) {
   if (metadata::IsBelowMinVersion(draft.image())) return RaiseToMinVersion(config_, unmarked_, draft);
   draft.Add(metadata::FeatureLevelRecord{std::string(kMetadataVersionFeature), config_.bootstrap_metadata_version});
-  draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), HighestVersion(config_)});
+  draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), first_version_});
   // Only in the cluster's first batch, so that a user who is deleted later doesn't come back.
   for (const ScramUser& user : config_.bootstrap_users) {
     draft.Add(metadata::ScramCredentialRecord{user.name, user.mechanism, user.credential});
   }
 }
 
-absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestContext& ctx, bool recovers) {
+absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestContext& ctx, bool recovers,
+                                                                  int16_t known_to_voters) {
+  first_version_ = std::clamp(known_to_voters, kQuorateVersionMin, HighestVersion(config_));
   return Make<BootstrapResponse>(ctx, [&](Draft& draft) -> absl::StatusOr<BootstrapResponse> {
     // A recovery must be in the first batch. It raises older metadata by itself.
     if (AwaitsMinVersion() && !(recovers && metadata::IsBelowMinVersion(draft.image()))) {

@@ -97,7 +97,9 @@ class Controller {
   // with NOT_CONTROLLER meanwhile.
   // `recovers`: the log has had no metadata record since a quorum recovery (controller/recovery.h). The controller must
   // then decide nothing else until the log has taken these records.
-  absl::StatusOr<Decision<BootstrapResponse>> Bootstrap(const RequestContext& ctx, bool recovers = false);
+  // `known_to_voters`: a new cluster begins at no higher quorate.version, or a founder of an older release would halt.
+  absl::StatusOr<Decision<BootstrapResponse>> Bootstrap(const RequestContext& ctx, bool recovers = false,
+                                                        int16_t known_to_voters = kQuorateVersionMax);
 
   // While inactive these answer NOT_CONTROLLER.
   absl::StatusOr<Decision<BrokerRegistrationResponse>> RegisterBroker(const BrokerRegistrationRequest& request,
@@ -205,7 +207,8 @@ class Controller {
   Epoch epoch_;
   MetadataImagePtr uncommitted_;
   Prospect prospect_;
-  metadata::Slot unmarked_ = 0;  // see RaiseToMinVersion
+  int16_t first_version_ = kQuorateVersionMin;  // of a new cluster
+  metadata::Slot unmarked_ = 0;                 // see RaiseToMinVersion
   uint64_t unclean_elections_ = 0;
   bool defaults_due_ = false;   // min.insync.replicas is to be published, or a partition is to grow
   bool may_shut_down_ = false;  // a broker in controlled shutdown has, or had, partitions to leave

@@ -66,8 +66,9 @@ void ActiveController::Claim(Epoch epoch, const MetadataImagePtr& committed) {
   Log(LogLevel::kInfo, absl::StrCat("event=controller_claimed node=", self_.value(), " epoch=", epoch.value(),
                                     " metadata_end=", committed->provenance().end.value(),
                                     " quorate_version=", committed->quorate_version()));
+  const int16_t known = engine_->FindLeastVersion().version;  // 0 while a voter hasn't connected
   absl::StatusOr<controller::Decision<controller::BootstrapResponse>> first =
-      controller_.Bootstrap(Context(), recovery_due_);
+      controller_.Bootstrap(Context(), recovery_due_, known > 0 ? known : kQuorateVersionMax);
   if (!first.ok() && recovery_due_) {
     Renounce(first.status());
     return engine_->Halt(first.status());

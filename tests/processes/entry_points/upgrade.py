@@ -112,6 +112,17 @@ def upgrade_from_level_5(kind: str) -> None:
         print(f"{kind}: level 5 has risen to 6, and the old release runs on it", flush=True)
 
 
+def found_together(kind: str) -> None:
+    """The old release takes each place in turn, because either release may lead first."""
+    for old in IDS:
+        with service(kind, QUORATE, NEW) as made:
+            for node in IDS:
+                made.launch(node, program=OLD if node == old else NEW).must()
+            eventually("the level is that of the old release", lambda made=made: is_at(made, LAST_RELEASE), 15)
+            require("event=halt " not in made.logs(), "a process has halted")
+    print(f"{kind}: both releases found one cluster", flush=True)
+
+
 def upgrade_onto_new_disks(kind: str) -> None:
     """The supervisor watches only readiness."""
     with service(kind, QUORATE, OLD) as made:
@@ -132,5 +143,6 @@ if __name__ == "__main__":
         runs += [processes.submit(upgrade, kind, release=2) for kind in kinds if kind in ("member", "cluster")]
         runs += [processes.submit(upgrade_from_level_5, kind) for kind in kinds if kind in ("member", "host")]
         runs += [processes.submit(upgrade_onto_new_disks, kind) for kind in kinds if kind in ("host", "cluster")]
+        runs += [processes.submit(found_together, kind) for kind in kinds if kind == "node"]
         for run in runs:
             run.result()
