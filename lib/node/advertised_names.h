@@ -18,8 +18,8 @@
 
 namespace quorate::node {
 
-// The controller's endpoints for quorum/membership/own_endpoints.h. Where a listed address has replaced the host name,
-// that name follows as an alternative.
+// The controller's endpoints for quorum/admin/membership/own_endpoints.h. Where a listed address has replaced the host
+// name, that name follows as an alternative.
 std::vector<Endpoint> EndpointChoices(const NodeOptions& options, const NodePorts& ports, NodeNetwork& network);
 
 // Kafka advertises the canonical name. quorate keeps the host name, because certificates may have only that one.

@@ -23,8 +23,8 @@
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/disk/directory_role.h"
 #include "quorum/engine.h"
+#include "quorum/log/directory_role.h"
 #include "storage/directory_marks.h"
 #include "storage/layout.h"
 

@@ -12,11 +12,11 @@
 #include "quorate/blocking.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/apply/local_call.h"
-#include "quorum/calls/session_table.h"
+#include "quorum/admin/versions/voter_programs.h"
 #include "quorum/guarded.h"
 #include "quorum/snapshot_schedule.h"
-#include "quorum/versions/voter_programs.h"
+#include "quorum/state/apply/local_call.h"
+#include "quorum/state/session_table.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {

@@ -10,8 +10,8 @@
 #include "base/message_kinds.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/apply/inline_executor.h"
-#include "quorum/versions/level_floor.h"
+#include "quorum/admin/versions/level_floor.h"
+#include "quorum/state/apply/inline_executor.h"
 
 namespace quorate::quorum {
 

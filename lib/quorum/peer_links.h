@@ -23,8 +23,8 @@
 #include "quorate/host_version.h"
 #include "quorate/transport.h"
 #include "quorate/types.h"
-#include "quorum/engine_context.h"
-#include "quorum/tenancy/host_intake.h"
+#include "quorum/context/engine_context.h"
+#include "quorum/context/host_intake.h"
 
 namespace quorate::quorum {
 

@@ -6,7 +6,7 @@
 #include "base/invariant.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/calls/session_table.h"
+#include "quorum/state/session_table.h"
 
 namespace quorate::quorum {
 namespace {

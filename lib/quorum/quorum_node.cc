@@ -16,10 +16,10 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/calls/known_leader.h"
-#include "quorum/calls/refusals.h"
 #include "quorum/engine.h"
 #include "quorum/host_node.h"
+#include "quorum/writes/known_leader.h"
+#include "quorum/writes/refusals.h"
 
 namespace quorate {
 namespace quorum {

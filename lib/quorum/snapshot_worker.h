@@ -32,10 +32,10 @@
 #include "quorate/raft/core.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
+#include "quorum/context/host_resources.h"
 #include "quorum/snapshot_file.h"
-#include "quorum/snapshots/checkpoint_store.h"
-#include "quorum/snapshots/snapshot_receiver.h"
-#include "quorum/tenancy/host_resources.h"
+#include "quorum/state/snapshots/checkpoint_store.h"
+#include "quorum/state/snapshots/snapshot_receiver.h"
 
 namespace quorate::quorum {
 

@@ -58,14 +58,14 @@ std::string EncodeVoters(const VoterSet& voters);  // as a VotersRecord
 // kCorruption says what is wrong; kUnsupportedVersion, which version or type isn't known.
 absl::StatusOr<ControlRecord> DecodeControlRecord(absl::string_view bytes);
 
-// The types that belong to client sessions (quorum/calls/session_table.h). The core passes them through unread.
+// The types that belong to client sessions (quorum/state/session_table.h). The core passes them through unread.
 enum class SessionRecordType : uint16_t {
   kRecord = 100,
   kFirstRecord = 101,
   kOpenSession = 102,
   kSnapshot = 103,
   kDatabase = 104,
-  kNamedVersion = 105,  // this and the next: quorum/versions/state_versions.h
+  kNamedVersion = 105,  // this and the next: quorum/admin/versions/state_versions.h
   kMigration = 106
 };
 std::string SessionRecordPrefix(SessionRecordType type);

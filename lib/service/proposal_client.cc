@@ -28,7 +28,7 @@
 #include "base/succession.h"
 #include "base/voter_check.h"
 #include "quorate/status.h"
-#include "quorum/calls/write_session.h"
+#include "quorum/writes/write_session.h"
 #include "service/client/call_errors.h"
 #include "service/client/client_links.h"
 #include "service/client/history_keeper.h"

@@ -13,7 +13,7 @@
 //   scram-users, tls-stores   what a start needs of the metadata, if any   cluster/auth/scram_users.h,
 //   cluster/auth/node_tls.h scram-listed              the configured users' credentials, if any
 //   cluster/auth/listed_users.h log-dirs                  the data directories of the last start node/former_log_dirs.h
-//   pending-restore/          a backup, until the first snapshot has it    quorum/recovery/prepared_restore.h
+//   pending-restore/          a backup, until the first snapshot has it    quorum/admin/recovery/prepared_restore.h
 //   role-*, own-log           who has written the directory                directory_marks.h
 //   .lock                     held while the directory is in use
 //   *.tmp                     files under construction: worthless after a crash, removed at the next start

@@ -9,7 +9,7 @@
 #include "multiraft/links/bundle.h"
 #include "multiraft/links/pulse.h"
 #include "quorate/testing/transport_conformance.h"
-#include "quorum/side_link.h"
+#include "quorum/context/side_link.h"
 #include "raft/outbox.h"
 #include "support/catch.h"
 #include "transport/peer_codec.h"

@@ -16,7 +16,7 @@
 #include "quorate/blocking.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/readers/reader_pool.h"
+#include "quorum/state/readers/reader_pool.h"
 #include "support/catch.h"
 #include "support/process.h"
 #include "support/temp_dir.h"

@@ -14,8 +14,8 @@
 #include "base/message_kinds.h"
 #include "quorate/awaitable.h"
 #include "quorate/status.h"
+#include "quorum/context/side_link.h"
 #include "quorum/quorum_cluster.h"
-#include "quorum/side_link.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {

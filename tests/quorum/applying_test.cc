@@ -5,12 +5,12 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "quorum/apply/apply_call_size.h"
-#include "quorum/overload/shared_window.h"
+#include "quorum/flow/shared_window.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/session_support.h"
 #include "quorum/snapshot_support.h"
 #include "quorum/sole_voter.h"
+#include "quorum/state/apply/apply_call_size.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {

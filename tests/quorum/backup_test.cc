@@ -11,7 +11,7 @@
 #include "quorum/quorum_cluster.h"
 #include "quorum/session_support.h"
 #include "quorum/snapshot_support.h"
-#include "quorum/snapshots/checkpoint_stream.h"
+#include "quorum/state/snapshots/checkpoint_stream.h"
 #include "raft/lineage.h"
 #include "storage/layout.h"
 #include "support/catch.h"

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "quorate/status.h"
-#include "quorum/calls/write_inbox.h"
-#include "quorum/calls/write_session.h"
 #include "quorum/quorum_cluster.h"
+#include "quorum/writes/write_inbox.h"
+#include "quorum/writes/write_session.h"
 #include "raft/observer.h"
 #include "support/catch.h"
 

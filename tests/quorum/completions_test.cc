@@ -1,4 +1,4 @@
-#include "quorum/apply/completions.h"
+#include "quorum/state/apply/completions.h"
 
 #include <memory>
 #include <system_error>

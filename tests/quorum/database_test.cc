@@ -16,9 +16,9 @@
 #include "quorum/session_support.h"
 #include "quorum/snapshot_file.h"
 #include "quorum/snapshot_support.h"
-#include "quorum/snapshots/checkpoint_stream.h"
-#include "quorum/state_on_disk/database_note.h"
-#include "quorum/state_on_disk/note_budget.h"
+#include "quorum/state/database/database_note.h"
+#include "quorum/state/database/note_budget.h"
+#include "quorum/state/snapshots/checkpoint_stream.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {

@@ -11,10 +11,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
-#include "quorum/comparison/digest_orders.h"
+#include "quorum/admin/comparison/digest_orders.h"
 #include "quorum/quorum_cluster.h"
-#include "quorum/readers/reader_pool.h"
 #include "quorum/snapshot_support.h"
+#include "quorum/state/readers/reader_pool.h"
 #include "support/catch.h"
 
 namespace quorate::quorum::deferred_answers_test {

@@ -1,4 +1,4 @@
-#include "quorum/state_on_disk/disk_state_machine_cast.h"
+#include "quorum/state/database/disk_state_machine_cast.h"
 
 #include <string>
 

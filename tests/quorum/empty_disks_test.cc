@@ -8,8 +8,8 @@
 #include "base/election_state.h"
 #include "quorate/limits.h"
 #include "quorate/quorum_recovery.h"
+#include "quorum/admin/recovery/calling_thread.h"
 #include "quorum/quorum_cluster.h"
-#include "quorum/recovery/calling_thread.h"
 #include "raft/quorum_notes.h"
 #include "support/catch.h"
 

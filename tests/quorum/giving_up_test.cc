@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "quorum/log/repair/damaged_log.h"
 #include "quorum/quorum_cluster.h"
-#include "quorum/repair/damaged_log.h"
 #include "raft/control_records.h"
 #include "support/catch.h"
 

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 #include "quorum/quorum_cluster.h"
-#include "quorum/snapshots/checkpoint_stream.h"
+#include "quorum/state/snapshots/checkpoint_stream.h"
 #include "quorum/strand_watch.h"
 #include "support/catch.h"
 

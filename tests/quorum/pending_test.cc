@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "quorate/status.h"
-#include "quorum/calls/calls.h"
-#include "quorum/calls/pending_reads.h"
+#include "quorum/writes/calls.h"
+#include "quorum/writes/pending_reads.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {

@@ -1,5 +1,5 @@
 // The pool of readers and its node, on real threads. deferred_answers_test.cc has whole quorums in virtual time.
-#include "quorum/readers/reader_pool.h"
+#include "quorum/state/readers/reader_pool.h"
 
 #include <algorithm>
 #include <array>

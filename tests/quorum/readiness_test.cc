@@ -2,7 +2,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "quorum/membership/roll_call.h"
+#include "quorum/admin/membership/roll_call.h"
 #include "quorum/quorum_cluster.h"
 #include "support/catch.h"
 

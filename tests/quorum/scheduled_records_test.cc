@@ -12,9 +12,9 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "quorum/apply/local_call.h"
+#include "quorum/context/side_link.h"
 #include "quorum/quorum_cluster.h"
-#include "quorum/side_link.h"
+#include "quorum/state/apply/local_call.h"
 #include "support/catch.h"
 
 namespace quorate::quorum::scheduled_records_test {

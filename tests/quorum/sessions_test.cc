@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "quorate/status.h"
-#include "quorum/calls/session_table.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/session_support.h"
+#include "quorum/state/session_table.h"
 #include "raft/control_records.h"
 #include "support/catch.h"
 

@@ -1,4 +1,4 @@
-#include "quorum/membership/voter_plan.h"
+#include "quorum/admin/membership/voter_plan.h"
 
 #include <algorithm>
 #include <string>

@@ -1,5 +1,5 @@
 // A WriteSession against a real session table, with the way between them in the test's hands.
-#include "quorum/calls/write_session.h"
+#include "quorum/writes/write_session.h"
 
 #include <map>
 #include <string>
@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/calls/gathering.h"
-#include "quorum/calls/session_table.h"
+#include "quorum/state/session_table.h"
+#include "quorum/writes/gathering.h"
 #include "support/catch.h"
 
 namespace quorate::quorum::write_session_test {

@@ -11,7 +11,7 @@
 #include "quorate/blocking.h"
 #include "quorate/proposal_client.h"
 #include "quorate/quorum_member.h"
-#include "quorum/readers/reader_pool.h"
+#include "quorum/state/readers/reader_pool.h"
 #include "service/proposal_cluster.h"
 #include "support/catch.h"
 #include "support/process.h"

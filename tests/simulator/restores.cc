@@ -13,7 +13,7 @@
 #include "quorate/backup.h"
 #include "quorate/quorum_recovery.h"
 #include "quorate/status.h"
-#include "quorum/snapshots/checkpoint_stream.h"
+#include "quorum/state/snapshots/checkpoint_stream.h"
 #include "simulator/supervised_quorum.h"
 #include "storage/layout.h"
 #include "support/write_set.h"

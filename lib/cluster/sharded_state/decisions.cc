@@ -5,7 +5,7 @@
 #include "metadata/deleted_topics_section.h"
 #include "metadata/raft_founders.h"
 #include "metadata/raft_groups.h"
-#include "quorum/membership/voter_plan.h"
+#include "quorum/admin/membership/voter_plan.h"
 #include "raft/epoch_gaps.h"
 
 namespace quorate::raft_topics {

@@ -11,7 +11,7 @@
 #include "metadata/raft_groups.h"
 #include "quorate/log_repair.h"
 #include "quorum/guarded.h"
-#include "quorum/state_on_disk/disk_state_machine_cast.h"
+#include "quorum/state/database/disk_state_machine_cast.h"
 #include "storage/layout.h"
 
 namespace quorate::raft_topics {

@@ -21,9 +21,9 @@
 #include "multiraft/health/sickness.h"
 #include "multiraft/log/log_cleaner.h"
 #include "multiraft/log/log_shortener.h"
-#include "quorum/overload/shared_window.h"
-#include "quorum/readers/reader_pool.h"
-#include "quorum/tenancy/host_resources.h"
+#include "quorum/context/host_resources.h"
+#include "quorum/flow/shared_window.h"
+#include "quorum/state/readers/reader_pool.h"
 #include "raft/snapshots.h"
 
 namespace quorate::multiraft {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
 #include "quorate/status.h"
-#include "quorum/disk/directory_watch.h"
+#include "quorum/log/directory_watch.h"
 #include "storage/layout.h"
 #include "storage/segment.h"
 

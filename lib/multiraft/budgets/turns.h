@@ -17,7 +17,7 @@
 
 #include "absl/time/time.h"
 #include "base/mutex.h"
-#include "quorum/tenancy/host_resources.h"
+#include "quorum/context/host_resources.h"
 
 namespace quorate::multiraft {
 

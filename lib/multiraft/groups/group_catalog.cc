@@ -9,12 +9,12 @@
 #include "multiraft/groups/group_snapshots.h"
 #include "multiraft/log/group_stores.h"
 #include "quorate/status.h"
-#include "quorum/comparison/soundness.h"
+#include "quorum/admin/comparison/soundness.h"
+#include "quorum/admin/recovery/new_quorum.h"
+#include "quorum/admin/recovery/prepared_restore.h"
 #include "quorum/guarded.h"
 #include "quorum/recover.h"
-#include "quorum/recovery/new_quorum.h"
-#include "quorum/recovery/prepared_restore.h"
-#include "quorum/snapshots/checkpoint_stream.h"
+#include "quorum/state/snapshots/checkpoint_stream.h"
 #include "storage/layout.h"
 
 namespace quorate::multiraft {

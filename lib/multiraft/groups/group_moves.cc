@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
+#include "quorum/admin/membership/voter_plan.h"
 #include "quorum/engine.h"
-#include "quorum/membership/voter_plan.h"
 
 namespace quorate::multiraft {
 namespace {

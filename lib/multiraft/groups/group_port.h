@@ -26,7 +26,7 @@
 #include "multiraft/links/host_links.h"
 #include "multiraft/links/peer_room.h"
 #include "multiraft/overload/pace.h"
-#include "quorum/tenancy/tenancy.h"
+#include "quorum/context/tenancy.h"
 
 namespace quorate::multiraft {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "quorum/recovery/prepared_restore.h"
+#include "quorum/admin/recovery/prepared_restore.h"
 
 namespace quorate::multiraft {
 namespace {

@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/metrics_builder.h"
 #include "base/probes.h"
+#include "quorum/admin/versions/level_floor.h"
 #include "quorum/engine.h"
-#include "quorum/versions/level_floor.h"
 
 namespace quorate::multiraft {
 namespace {

@@ -21,7 +21,7 @@
 #include "multiraft/health/groups_owner.h"
 #include "multiraft/health/refill.h"
 #include "quorate/quorum_host.h"
-#include "quorum/engine_context.h"
+#include "quorum/context/engine_context.h"
 
 namespace quorate::multiraft {
 

@@ -16,7 +16,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
 #include "multiraft/links/host_links.h"
-#include "quorum/tenancy/tenancy.h"
+#include "quorum/context/tenancy.h"
 
 namespace quorate::multiraft {
 

@@ -20,7 +20,7 @@
 #include "base/send_scope.h"
 #include "base/threads.h"
 #include "quorate/record.h"
-#include "quorum/calls/write_session.h"
+#include "quorum/writes/write_session.h"
 #include "service/by_key/call_window.h"
 #include "service/by_key/router_inbox.h"
 #include "service/client/call_errors.h"

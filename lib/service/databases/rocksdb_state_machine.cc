@@ -14,7 +14,7 @@
 #include "base/last_copy.h"
 #include "base/mutex.h"
 #include "quorate/system.h"
-#include "quorum/apply/local_call.h"
+#include "quorum/state/apply/local_call.h"
 #include "service/databases/digest_choice.h"
 #include "service/databases/rocksdb_changes.h"
 #include "service/databases/rocksdb_env.h"

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/system.h"
-#include "quorum/apply/local_call.h"
+#include "quorum/state/apply/local_call.h"
 #include "service/databases/digest_choice.h"
 #include "service/databases/sqlite/digest.h"
 #include "service/databases/sqlite/files.h"

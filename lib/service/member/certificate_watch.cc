@@ -15,7 +15,7 @@
 #include "net/tls_context.h"
 #include "quorate/quorum_host.h"
 #include "quorate/system.h"
-#include "quorum/health/lead_bars.h"
+#include "quorum/admin/health/lead_bars.h"
 
 namespace quorate::service {
 namespace {

@@ -20,7 +20,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/calls/known_leader.h"
+#include "quorum/writes/known_leader.h"
 #include "service/client/call_errors.h"
 #include "service/gate.h"
 #include "service/member/member_calls.h"

@@ -13,7 +13,7 @@
 #include "quorate/blocking.h"
 #include "quorate/quorum_member.h"
 #include "quorate/status.h"
-#include "quorum/calls/session_table.h"
+#include "quorum/state/session_table.h"
 #include "service/client/call_errors.h"
 #include "service/member/queries.h"
 

@@ -21,7 +21,7 @@
 #include "net/member_check.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/disk/directory_role.h"
+#include "quorum/log/directory_role.h"
 #include "service/client/call_errors.h"
 #include "service/member/certificate_watch.h"
 #include "service/member/leader_work.h"

@@ -20,7 +20,7 @@
 #include "net/sockets.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/snapshots/checkpoint_stream.h"
+#include "quorum/state/snapshots/checkpoint_stream.h"
 #include "service/client/call_errors.h"
 #include "service/test_quorum/isolating_transport.h"
 #include "service/test_quorum/test_quorum_impl.h"

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
-#include "quorum/apply/local_call.h"
-#include "quorum/calls/refusals.h"
+#include "quorum/state/apply/local_call.h"
+#include "quorum/writes/refusals.h"
 
 namespace quorate::testing::simulator {
 namespace {

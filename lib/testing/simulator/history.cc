@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "quorum/calls/session_table.h"
+#include "quorum/state/session_table.h"
 #include "raft/control_records.h"
 #include "testing/simulator/scheduler.h"
 

@@ -5,7 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "quorum/apply/local_call.h"
+#include "quorum/state/apply/local_call.h"
 #include "testing/simulator/message_digest.h"
 
 namespace quorate::testing::simulator {

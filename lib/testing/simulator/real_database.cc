@@ -8,9 +8,9 @@
 #include "base/crc32c.h"
 #include "base/little_endian.h"
 #include "quorate/system.h"
-#include "quorum/snapshots/checkpoint_stream.h"
-#include "quorum/state_on_disk/database_note.h"
-#include "quorum/state_on_disk/disk_state_machine_cast.h"
+#include "quorum/state/database/database_note.h"
+#include "quorum/state/database/disk_state_machine_cast.h"
+#include "quorum/state/snapshots/checkpoint_stream.h"
 
 namespace quorate::testing::simulator {
 namespace {

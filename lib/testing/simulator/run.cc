@@ -16,7 +16,7 @@
 #include "base/xoshiro.h"
 #include "quorate/testing/manual_executor.h"
 #include "quorate/testing/simulator.h"
-#include "quorum/state_on_disk/disk_state_machine_cast.h"
+#include "quorum/state/database/disk_state_machine_cast.h"
 #include "testing/simulator/clients.h"
 #include "testing/simulator/cluster.h"
 #include "testing/simulator/hooks.h"

@@ -6,7 +6,7 @@
 #include "base/xoshiro.h"
 #include "quorate/system.h"
 #include "quorate/testing/manual_executor.h"
-#include "quorum/state_on_disk/disk_state_machine_cast.h"
+#include "quorum/state/database/disk_state_machine_cast.h"
 #include "testing/simulator/failure_report.h"
 #include "testing/simulator/plan.h"
 #include "testing/simulator/run.h"

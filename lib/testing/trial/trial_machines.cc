@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/system.h"
-#include "quorum/apply/local_call.h"
+#include "quorum/state/apply/local_call.h"
 
 namespace quorate::testing {
 namespace {

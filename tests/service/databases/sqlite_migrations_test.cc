@@ -3,7 +3,7 @@
 
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/apply/local_call.h"
+#include "quorum/state/apply/local_call.h"
 #include "service/databases/sole_member.h"
 #include "service/databases/sql_replica.h"
 

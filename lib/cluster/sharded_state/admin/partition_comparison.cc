@@ -5,7 +5,7 @@
 #include "cluster/client/errors.h"
 #include "cluster/sharded_state/admin/desk_calls.h"
 #include "quorate/system.h"
-#include "quorum/side_link.h"
+#include "quorum/context/side_link.h"
 
 namespace quorate {
 

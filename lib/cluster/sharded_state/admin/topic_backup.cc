@@ -18,8 +18,8 @@
 #include "cluster/sharded_state/replica_failure.h"
 #include "quorate/metadata.h"
 #include "quorate/system.h"
-#include "quorum/recovery/backup_files.h"
-#include "quorum/snapshots/checkpoint_stream.h"
+#include "quorum/admin/recovery/backup_files.h"
+#include "quorum/state/snapshots/checkpoint_stream.h"
 #include "storage/directory_hold.h"
 #include "storage/layout.h"
 

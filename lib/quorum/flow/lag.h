@@ -1,0 +1,101 @@
+// File: quorum/flow/lag.h
+//
+// A leader's one measure of its followers (M-74; docs/internals/overload.md). A follower's *lag* is the time since the
+// leader applied the first record that the follower hasn't. A follower that isn't busy has none. A busy one sends
+// *notes* of its position, and only after progress, so silence is growing lag.
+//
+// A note also has the sender's *busy share*: the part of the last second in which it had records to apply. A leader
+// that may be slow asks for it (raft/slow_leader.h).
+//
+// Use it only on the engine's strand.
+#ifndef QUORATE_QUORUM_FLOW_LAG_H_
+#define QUORATE_QUORUM_FLOW_LAG_H_
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "quorum/context/side_link.h"
+#include "quorum/flow/pay_down.h"
+#include "quorum/flow/window.h"
+#include "quorum/state/apply/catch_up.h"
+
+namespace quorate::quorum {
+
+class Lag {
+ public:
+  Lag(EngineContext& context, const CommitFeed& feed, SideLink& link) : context_(context), feed_(feed), link_(link) {}
+
+  void AfterEvents(const CatchUp& catch_up);
+  void Receive(const SideMessage& message);
+
+  // Whether the replica's notes show that it isn't caught up now.
+  [[nodiscard]] bool IsBehind(const raft::ReplicaProgress& replica) const;
+  [[nodiscard]] std::vector<ReplicaKey> Behind() const;
+  // Whether the replica has said lately, and not before `since`, that it has applied the log up to `end`.
+  [[nodiscard]] bool HasApplied(const ReplicaKey& replica, Offset end, Instant since) const;
+  // The busy followers that haven't said so of any offset: they load, replay or hang.
+  [[nodiscard]] std::vector<ReplicaKey> Loading() const;
+
+  // For a while, this node's lag is paid down like a voter's.
+  void ExpectNewcomer(NodeId node);
+  [[nodiscard]] const PayDown& pay_down() const { return pay_down_; }
+
+  // How long this replica's own committed records have lately waited.
+  [[nodiscard]] absl::Duration own_wait() const { return own_wait_; }
+  [[nodiscard]] const RecentCost& recent_cost() const { return recent_cost_; }
+  [[nodiscard]] bool IsSaturated() const;
+  // Asks the voter, and returns its last answer if that is recent.
+  std::optional<bool> HasSpareTime(const ReplicaKey& voter);
+
+ private:
+  struct Note {
+    Offset applied = kNoOffset;  // kNoOffset until the sender has the state
+    Offset reached = kNoOffset;  // as in CommitFeed
+    double busy_share = 0;
+    Instant at = {};
+    absl::Duration lag_before = {};  // just before this note arrived
+  };
+  struct Passage {
+    Offset end;
+    Instant at;
+  };
+
+  void MeasureWork(bool works);
+  [[nodiscard]] double BusyShare(Instant now) const;
+  void SendNoteIfDue(const CatchUp& catch_up);
+  void SendNote(NodeId leader);
+  void NotePassage(Instant now);
+  void WatchFollowers(Instant now);
+  [[nodiscard]] const Note* NoteOf(const ReplicaKey& replica) const;
+  [[nodiscard]] absl::Duration LagAt(Instant now, Offset reached) const;
+  [[nodiscard]] absl::Duration LagBy(Instant now, const Note& note) const;
+
+  EngineContext& context_;
+  const CommitFeed& feed_;
+  SideLink& link_;
+
+  bool is_working_ = false;
+  double busy_share_ = 0;
+  Instant share_at_;
+  Offset measured_end_;
+  RecentCost recent_cost_;
+  absl::Duration own_wait_;
+  bool has_state_ = false;
+  bool owes_last_note_ = false;
+  Note sent_;
+
+  // Of this epoch.
+  Epoch epoch_;
+  std::vector<Passage> passages_;  // when the leader reached each end; the first one is too old to matter
+  std::map<ReplicaKey, Note> received_;
+  std::map<NodeId, Instant> newcomers_;  // until then
+  std::vector<NodeId> to_ask_;
+  Instant asked_at_;
+  Instant watched_at_;
+  PayDown pay_down_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_FLOW_LAG_H_

@@ -1,0 +1,152 @@
+// File: quorum/writes/write_session.h
+//
+// The caller's end of a client session, for QuorumNode::Write, the key router and ProposalClient
+// (docs/internals/writes.md). It opens the session, gathers waiting writes into proposals, numbers those, and gives
+// each write its own result by its own deadline.
+//
+// Its owner carries each proposal to the leader, and repeats it there until the proposal's deadline:
+//
+//   session.Add(write);
+//   while (auto proposal = session.Next(now, would_wait)) Carry(*proposal);
+//   session.OnResult(now, ticket, result);   // kNotApplied only if that holds for every attempt
+//   for (EndedWrite& ended : session.TakeEnded()) …
+//
+// It has no clock and calls nothing back. Not thread-safe.
+#ifndef QUORATE_QUORUM_WRITES_WRITE_SESSION_H_
+#define QUORATE_QUORUM_WRITES_WRITE_SESSION_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "quorate/quorum_node.h"
+
+namespace quorate::quorum {
+
+// The most that several writes put into one proposal.
+inline constexpr size_t kGatheredRecordsMax = 256;
+inline constexpr size_t kGatheredBytesMax = 128u << 10;
+
+// Only writes with equal terms share a proposal.
+struct WriteTerms {
+  int32_t host_version = 0;
+  bool frees_space = false;
+  std::optional<Epoch> expected_epoch = {};
+  friend bool operator==(const WriteTerms&, const WriteTerms&) = default;
+};
+
+struct SessionWrite {
+  std::vector<std::string> records = {};  // at least one
+  size_t bytes = 0;
+  WriteTerms terms = {};
+  absl::Duration timeout = {};
+  Instant deadline = {};
+  absl::AnyInvocable<void(absl::StatusOr<Proposed>)&&> done = {};  // not null; the owner calls it
+  std::string key = {};                                            // only the router uses it
+  bool goes_alone = false;
+};
+
+// A write that failed before its deadline still has its records and its key.
+struct EndedWrite {
+  SessionWrite write;
+  absl::StatusOr<Proposed> result;
+};
+
+struct SessionProposal {
+  uint64_t ticket = 0;
+  ProposalId id = {};
+  std::vector<absl::string_view> records = {};  // valid until OnCommitted or OnResult; none open the session
+  WriteTerms terms = {};
+  absl::Duration timeout = {};  // of the write that has this deadline
+  Instant deadline = {};
+};
+
+class WriteSession {
+ public:
+  void Add(SessionWrite&& write);
+  // `would_wait` says that a proposal would only join a queue now. Writes then stay until they fill one.
+  [[nodiscard]] bool HasNext(bool would_wait) const;
+  std::optional<SessionProposal> Next(Instant now, bool would_wait);
+  // A remote caller can't see the leader's queue, and assumes until this time that a proposal would wait.
+  [[nodiscard]] Instant BusyUntil() const;
+
+  // Ignores a ticket that it doesn't await.
+  void OnResult(Instant now, uint64_t ticket, absl::StatusOr<Proposed> result);
+  // The owner has a success, and passes it on later. Writes that expire meanwhile get `late`.
+  void OnCommitted(uint64_t ticket, absl::Status late);
+  // False for an opening, and once the proposal has no write left.
+  [[nodiscard]] bool Awaits(uint64_t ticket) const { return flights_.contains(ticket); }
+
+  // Ends the overdue writes whose deadline the owner doesn't keep. `late` words the error for a timeout.
+  void Expire(Instant now, absl::FunctionRef<absl::Status(absl::Duration timeout)> late);
+  [[nodiscard]] Instant NextDeadline() const { return empty() ? Instant::Infinite() : check_at_; }
+  // Ends all writes but those of the proposals that the owner carries.
+  void FailUncarried(const absl::Status& why);
+  std::vector<EndedWrite> TakeEnded() { return std::exchange(ended_, {}); }
+
+  // Whether writes stay only because a proposal would wait.
+  [[nodiscard]] bool IsGathering() const { return HasNext(/*would_wait=*/false); }
+  [[nodiscard]] bool empty() const { return waiting_.empty() && flights_.empty(); }
+
+ private:
+  // A list, because a write moves between proposals, and an idle session of one of many groups must own no memory.
+  using WriteList = std::list<SessionWrite>;
+
+  // A proposal that has an id. A write that has ended stays in it without its callback.
+  struct Flight {
+    ProposalId id = {};
+    WriteList writes = {};
+    bool is_in_doubt = false;  // it may apply, whatever becomes of the attempts that the owner makes now
+    absl::Status late = {};    // once set, nobody carries it, and its writes get this at their deadlines
+  };
+
+  // What has succeeded within one second.
+  struct Pace {
+    size_t records = 0;
+    size_t bytes = 0;
+    size_t result_bytes_max = 0;
+  };
+
+  [[nodiscard]] bool WantsSession() const { return !session_.has_value() && !waiting_.empty() && !is_opening_; }
+  [[nodiscard]] uint64_t SettledBelow() const;
+  SessionProposal Opening(Instant now);
+  void OnOpened(Instant now, const absl::StatusOr<Proposed>& opened);
+  SessionProposal Gather(Instant now);
+  [[nodiscard]] SessionProposal ProposalOf(uint64_t ticket) const;
+  void OnSuccess(Instant now, Flight& flight, Proposed& proposed);
+  void OnDeadline(Instant now, uint64_t ticket, Flight flight, const absl::Status& error);
+  void Inquire(uint64_t ticket, Flight& flight);
+  void Renumber(WriteList& writes, bool singly);
+  void NotePace(Instant now, const Pace& finished);
+  void Fail(WriteList& writes, const absl::Status& error, bool is_in_doubt);
+  void FailWaiting(absl::FunctionRef<absl::Status(const SessionWrite&)> judge);
+
+  std::optional<SessionId> session_;
+  bool is_opening_ = false;
+  uint64_t next_sequence_ = 0;
+
+  WriteList waiting_;
+  size_t waiting_bytes_ = 0;
+  std::map<uint64_t, Flight> flights_;  // by ticket, which orders them by sequence
+  std::set<uint64_t> due_;              // the flights that the owner is to carry next
+  std::vector<EndedWrite> ended_;
+  Instant check_at_ = Instant::Infinite();
+  Instant sent_at_;
+
+  Instant pace_since_;
+  Pace pace_;
+  Pace last_pace_;
+  size_t records_max_ = 1;  // of one proposal
+  size_t bytes_max_ = 0;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_WRITES_WRITE_SESSION_H_
