@@ -404,13 +404,20 @@ absl::Status PeerMoves(TransportHarness* harness) {
 }
 
 absl::Status UnknownAddresseesAreDropped(TransportHarness* harness) {
-  Node a(harness, Identity(1)), b(harness, Identity(2));
+  Node a(harness, Identity(1)), b(harness, Identity(2)), silent(harness, Identity(3));
   if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  if (absl::Status s = silent.Start(); !s.ok()) return s;
+  silent.Knows(b);
+  QUORATE_EXPECT(harness->WaitFor([&] { return silent.recorder.connects(2) == 1; }), "the third didn't connect");
   a.transport().Send(MakeRequest(a.self, {NodeId(9), {}}, 1));
-  b.transport().Send(MakeResponse(b.self, a.self, 1));  // a never asked
+  // This addressee never asks. Send may queue, so a later request would open a way for the response.
+  b.transport().Send(MakeResponse(b.self, silent.self, 1));
   a.transport().Send(MakeRequest(a.self, b.self.self, 2));
   QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(2); }), "the good message didn't arrive");
-  QUORATE_EXPECT(b.recorder.count() == 1 && a.recorder.count() == 0, "a message without a way was delivered");
+  b.transport().Send(MakeResponse(b.self, a.self, 2));
+  QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.Has(2); }), "its answer didn't arrive");
+  QUORATE_EXPECT(b.recorder.count() == 1 && a.recorder.count() == 1 && silent.recorder.count() == 0,
+                 "a message without a way was delivered");
   return absl::OkStatus();
 }
 
