@@ -386,7 +386,11 @@ bool Host::OnEnvelope(const Envelope& envelope, absl::string_view contents) {
   return true;
 }
 
-bool Host::IsFull() const { return log_.backlog() > options_.memory_bytes / 4 || checkup_.disk_hangs(); }
+// The peers pause well before the groups turn their pushes away, which would have to be sent again.
+bool Host::IsFull() const {
+  const uint64_t backlog_max = std::min<uint64_t>(options_.memory_bytes / 4, budget_.backlog_max() / 2);
+  return log_.backlog() > backlog_max || checkup_.disk_hangs();
+}
 
 void Host::OnInvitation(const Envelope& envelope, const std::shared_ptr<GroupPort>& port) {
   const NodeId inviter = envelope.sender.self.id;

@@ -98,6 +98,18 @@ void HostBudget::CheckSoon() {
   if (!is_check_due_.exchange(true)) work_.Post([this] { Check(); });
 }
 
+void HostBudget::CheckAfterWrite() {
+  if (awaits_write_.exchange(true)) return;
+  work_.Post([this] {
+    SharedLog::Change change(*parts_.log);
+    if (!change.status().ok()) return;
+    change.WhenDurable([this](const absl::Status& /*written*/) {
+      awaits_write_ = false;
+      CheckSoon();
+    });
+  });
+}
+
 void HostBudget::Check() {
   is_check_due_ = false;
   check_at_ = parts_.log->sizes().logged + 1 + options_.log_bytes / 32;
@@ -113,6 +125,10 @@ void HostBudget::Await(Work work, quorum::ShareTaker take) { TurnsOf(work).Await
 
 bool HostBudget::MayLog() {
   if (parts_.log->sizes().logged >= check_at_) CheckSoon();
+  if (parts_.log->backlog() > disk_.backlog_max()) {
+    CheckAfterWrite();
+    return false;
+  }
   return disk_.TakesRecords() && !shortener_.is_behind() && !cleaner_.is_behind();
 }
 

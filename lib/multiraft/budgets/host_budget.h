@@ -49,6 +49,7 @@ class HostBudget final : public quorum::HostResources {
 
   void Await(quorum::Work work, quorum::ShareTaker take);
   [[nodiscard]] bool is_full() const { return disk_.is_full(); }
+  [[nodiscard]] uint64_t backlog_max() const { return disk_.backlog_max(); }
   [[nodiscard]] bool HasRoomForDigest(uint64_t padding) const { return disk_.HasRoomForDigest(padding); }
   [[nodiscard]] bool LacksDisk();  // Vitals::lacks_disk
   void NotePeers(const std::vector<Witness>& peers);
@@ -74,6 +75,7 @@ class HostBudget final : public quorum::HostResources {
   void Tick();
   void PassIdleCheckpoints();
   void CheckSoon();
+  void CheckAfterWrite();
   void Check();
 
   const Parts parts_;
@@ -101,6 +103,7 @@ class HostBudget final : public quorum::HostResources {
 
   uint64_t free_before_checkpoint_ = 0;  // when the checkpoints last moved; `work_` has it
   std::atomic<bool> is_check_due_{false};
+  std::atomic<bool> awaits_write_{false};
   std::atomic<uint64_t> check_at_{0};  // a value of SharedLog::Sizes::logged
   std::atomic<bool> has_diskless_peers_{false};
 

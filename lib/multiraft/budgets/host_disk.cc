@@ -48,6 +48,7 @@ void HostDisk::Measure() {
     room_.Measured(free, reserve, count);
     measured_at_ = count;
     is_full_ = room_.is_full();
+    backlog_max_ = reserve == 0 ? UINT64_MAX : reserve / 4;
     outdated_at_ = room_.outdated_at();
     roomy_until_ = room_.is_short() ? 0 : room_.outrun_at();
     const uint64_t next_look = room_.is_full() ? room_.outdated_at() : room_.outrun_at();

@@ -56,6 +56,9 @@ class HostDisk {
 
   [[nodiscard]] bool is_full() const { return is_full_.load(std::memory_order_relaxed); }
   [[nodiscard]] quorum::DiskRoom room() const;
+  // How much may wait for the disk. It is written whatever happens, so it must fit if another program leaves only half
+  // the reserve.
+  [[nodiscard]] uint64_t backlog_max() const { return backlog_max_.load(std::memory_order_relaxed); }
 
  private:
   [[nodiscard]] uint64_t written() const { return parts_.log->sizes().logged + snapshot_bytes_; }
@@ -72,6 +75,7 @@ class HostDisk {
   std::atomic<uint64_t> outdated_at_{UINT64_MAX};
   std::atomic<uint64_t> roomy_until_{UINT64_MAX};
   std::atomic<uint64_t> takes_records_until_{UINT64_MAX};
+  std::atomic<uint64_t> backlog_max_{UINT64_MAX};
 
   mutable Mutex mutex_;
   quorum::DiskRoom room_ QUORATE_GUARDED_BY(mutex_);

@@ -258,6 +258,21 @@ void MostDisksExhausted(BudgetWorld& world) {
   for (const int host : {0, 1}) world.hosts[host].SetDiskSize(1u << 30);
 }
 
+// Records pile up before a slow disk, and another program then leaves it only half the reserve.
+void SlowDiskIsTaken(BudgetWorld& world) {
+  world.options.memory_bytes = 16u << 20;
+  world.Begin();
+  BudgetHost& slow = world.hosts[0];
+  slow.machine->SlowDisk(absl::Milliseconds(150));
+  for (int group = 0; group < world.groups; ++group) world.Write(group, 20, 12000);
+  world.RunFor(absl::Milliseconds(200 + world.random.Below(400)));
+  slow.SetDiskSize(slow.files->TotalBytes() + *world.options.disk_reserve_bytes / 2);
+  world.RunFor(absl::Seconds(10));
+  slow.machine->SlowDisk(absl::ZeroDuration());
+  slow.SetDiskSize(1u << 30);
+  world.Await("the last writes", absl::Seconds(30), [&] { return world.writers == 0; });
+}
+
 // The target stores the group long before its state machine fails.
 void BrokenTarget(BudgetWorld& world) {
   world.state = StateKind::kDatabase;
@@ -341,14 +356,14 @@ void CheckpointsBehindHungOne(BudgetWorld& world) {
 }  // namespace
 
 std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
-  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 14> kScenes = {{
+  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 15> kScenes = {{
       {"one small disk", OneSmallDisk},
-      {"bulk load", BulkLoad},
+      {"logs fill all disks", LogsFillAllDisks},
       {"replay", Replay},
       {"throttled copies", ThrottledCopies},
       {"scrubs", Scrubs},
       {"replaced disk", ReplacedDisk},
-      {"logs fill all disks", LogsFillAllDisks},
+      {"bulk load", BulkLoad},
       {"databases fill all disks", DatabasesFillAllDisks},
       {"slow state machines", SlowStateMachines},
       {"full follower", FullFollower},
@@ -356,6 +371,7 @@ std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
       {"hung checkpoint", HungCheckpoint},
       {"checkpoints behind a hung one", CheckpointsBehindHungOne},
       {"most disks exhausted", MostDisksExhausted},
+      {"slow disk is taken", SlowDiskIsTaken},
   }};
   const auto& [name, scene] = kScenes[seed % kScenes.size()];
   world.in_sessions = seed / kScenes.size() % 2 == 1;
