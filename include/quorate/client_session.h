@@ -64,8 +64,8 @@ inline constexpr uint32_t kSessionsMax = 1u << 18;
 inline constexpr uint64_t kSessionWindowMax = 1u << 16;
 // The most proposals that the quorum remembers, over all sessions. Proposals below settled_below don't count.
 inline constexpr size_t kSessionProposalsMax = 1u << 18;
-// The limits on the size of remembered results, per proposal and in total. The quorum drops the oldest results first.
-// If a proposal's results were dropped, a retry fails with kTooLarge and isn't applied again.
+// The limits on the size of remembered results, per proposal and in total. The quorum drops the largest results
+// first, and of those with a similar size the oldest. A retry then fails with kTooLarge and isn't applied again.
 // Writes that share a proposal each have the first limit to themselves.
 inline constexpr size_t kSessionResultBytesMax = 1u << 20;
 inline constexpr size_t kSessionResultsBytesMax = 32u << 20;

@@ -117,5 +117,42 @@ TEST_CASE("Old results are evicted at the size limit, but their proposals are st
   CHECK(table.result_bytes() == 0);
 }
 
+class ListedRecords final : public SnapshotRecords {
+ public:
+  explicit ListedRecords(std::vector<std::string> records) : records_(std::move(records)) {}
+  absl::StatusOr<std::optional<absl::string_view>> Next() override {
+    if (next_ == records_.size()) return std::nullopt;
+    return records_[next_++];
+  }
+  [[nodiscard]] size_t size() const { return records_.size(); }
+
+ private:
+  const std::vector<std::string> records_;
+  size_t next_ = 0;
+};
+
+TEST_CASE("A small result outlasts other sessions' large ones, also in a snapshot", "[quorum]") {
+  SessionTable table;
+  const SessionId modest{Epoch(1), Offset(1)};
+  const SessionId greedy{Epoch(1), Offset(2)};
+  table.Open(modest, 2);
+  table.Open(greedy, 2);
+  Offset offset(3);
+  table.Remember({modest, 0, 0}, {++offset, Epoch(1), {std::string(24, 's')}});
+  table.Remember({modest, 1, 0}, {++offset, Epoch(1), {std::string(2400, 's')}});
+  for (uint64_t sequence = 0; sequence < 80; ++sequence) {
+    table.Remember({greedy, sequence, 0}, {++offset, Epoch(1), {std::string(1'000'000 + sequence, 'r')}});
+    if (sequence != 40) continue;
+    ListedRecords records(table.Encode());
+    const size_t count = records.size();
+    REQUIRE(table.Load(records, count).ok());
+  }
+  CHECK(table.result_bytes() <= limits::kSessionResultsBytesMax);
+  CHECK(table.Admit({modest, 0, 0}, ++offset).value().ok());
+  CHECK(table.Admit({modest, 1, 0}, ++offset).value().ok());
+  CHECK(ReasonOf(table.Admit({greedy, 40, 0}, ++offset).value().status()) == Reason::kTooLarge);
+  CHECK(table.Admit({greedy, 79, 0}, ++offset).value().ok());
+}
+
 }  // namespace
 }  // namespace quorate::quorum

@@ -1,6 +1,7 @@
 #include "quorum/state/session_table.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <utility>
 
@@ -43,6 +44,14 @@ size_t ResultBytesOf(const Proposed& response) {
   size_t bytes = 0;
   for (const std::string& result : response.results) bytes += kResultOverheadBytes + result.size();
   return bytes;
+}
+
+// Such results can't exceed the limit together, so they need no place in the order.
+constexpr size_t kSmallResultsBytes = limits::kSessionResultsBytesMax / limits::kSessionProposalsMax;
+
+// Sizes count in powers of two. Otherwise old results could make the table drop each new one that is a byte larger.
+std::pair<int, Offset> DropOrderOf(const Proposed& response, size_t bytes) {
+  return {std::countl_zero(bytes), response.base_offset};
 }
 
 // A gathering session's results can exceed a snapshot's record, and then go on in records with the same beginning.
@@ -149,17 +158,17 @@ void SessionTable::KeepResults(const ProposalId& id, std::vector<std::string> re
   const auto applied = session->second.applied.find(id.sequence);
   if (applied == session->second.applied.end()) return;
   Proposed& response = applied->second;
+  UncountResults(response);
   response.results = std::move(results);
   const bool is_limited_singly = Gathers(id.session) && response.results.size() > 1;
   for (std::string& result : response.results) {
     if (is_limited_singly && IsOversized(result)) std::string(limits::kSessionResultBytesMax, '\0').swap(result);
   }
-  const size_t bytes = ResultBytesOf(response);
-  result_bytes_ += bytes;
-  with_results_.emplace_hint(with_results_.end(), response.base_offset, &response);
-  if (bytes > (is_limited_singly ? limits::kSessionResultsBytesMax : limits::kSessionResultBytesMax))
+  CountResults(&response);
+  if (ResultBytesOf(response) > (is_limited_singly ? limits::kSessionResultsBytesMax : limits::kSessionResultBytesMax))
     DropResults(&response);
-  while (result_bytes_ > limits::kSessionResultsBytesMax) DropResults(with_results_.begin()->second);
+  while (result_bytes_ > limits::kSessionResultsBytesMax)
+    DropResults(largest_first_.empty() ? with_results_.begin()->second : largest_first_.begin()->second);
 }
 
 void SessionTable::ForEachResult(Offset from, absl::FunctionRef<void(const Proposed&)> visit) const {
@@ -177,13 +186,27 @@ void SessionTable::Keep(Session* session, uint64_t sequence, AppliedProposal res
   const auto [at, is_new] = session->applied.emplace(sequence, std::move(response));
   if (!is_new) return;
   ++proposals_;
-  result_bytes_ += ResultBytesOf(at->second);
-  if (!at->second.results.empty()) with_results_.emplace(at->second.base_offset, &at->second);
+  CountResults(&at->second);
+}
+
+void SessionTable::CountResults(Proposed* response) {
+  if (response->results.empty()) return;
+  const size_t bytes = ResultBytesOf(*response);
+  result_bytes_ += bytes;
+  with_results_.emplace_hint(with_results_.end(), response->base_offset, response);
+  if (bytes > kSmallResultsBytes) largest_first_.emplace(DropOrderOf(*response, bytes), response);
+}
+
+void SessionTable::UncountResults(const Proposed& response) {
+  if (response.results.empty()) return;
+  const size_t bytes = ResultBytesOf(response);
+  result_bytes_ -= bytes;
+  with_results_.erase(response.base_offset);
+  if (bytes > kSmallResultsBytes) largest_first_.erase(DropOrderOf(response, bytes));
 }
 
 void SessionTable::DropResults(Proposed* response) {
-  result_bytes_ -= ResultBytesOf(*response);
-  with_results_.erase(response->base_offset);
+  UncountResults(*response);
   response->results = std::vector<std::string>();
 }
 
@@ -256,8 +279,9 @@ absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count, std::s
       }
       if (const auto begun = session->applied.find(sequence);
           in.ok() && Gathers(session->id) && begun != session->applied.end() && !begun->second.results.empty()) {
-        result_bytes_ += ResultBytesOf(response);
+        UncountResults(begun->second);
         std::ranges::move(response.results, std::back_inserter(begun->second.results));
+        CountResults(&begun->second);
         continue;
       }
       is_valid = in.ok() && !with_results_.contains(response.base_offset);

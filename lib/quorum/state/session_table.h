@@ -7,7 +7,7 @@
 // to apply. So these contents depend only on the log (M-30).
 //
 // The table also keeps the state machine's result for each proposal. If the results take too much memory, the table
-// drops the oldest results, but keeps their sessions and proposals. The table must not expire sessions to free that
+// drops the largest results, but keeps their sessions and proposals. The table must not expire sessions to free that
 // memory. A result's size may differ between members, so the members would expire different sessions.
 //
 // Only the apply thread uses the table.
@@ -19,6 +19,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -81,6 +82,8 @@ class SessionTable {
   absl::StatusOr<Proposed> AnswerInquiry(const Session& session, const ProposalId& id);
   Session* Add(Session session);
   void Keep(Session* session, uint64_t sequence, AppliedProposal response);
+  void CountResults(Proposed* response);
+  void UncountResults(const Proposed& response);
   void DropResults(Proposed* response);
   void ForgetBelow(Session* session, uint64_t sequence);
   void ExpireOldest();
@@ -88,6 +91,8 @@ class SessionTable {
   std::map<Offset, Session> sessions_;        // keyed by SessionId::offset
   std::map<Offset, Session*> by_last_use_;    // keyed by Session::last_used
   std::map<Offset, Proposed*> with_results_;  // keyed by base offset, so the oldest is first
+  // The order in which results are dropped. Small ones aren't listed, and go last, by age.
+  std::map<std::pair<int, Offset>, Proposed*> largest_first_;
   size_t proposals_ = 0;
   bool is_marked_ = false;
   size_t result_bytes_ = 0;
