@@ -93,7 +93,8 @@ void SnapshotWorker::WriteSlice(std::unique_ptr<WriteJob> job) {
 
 absl::StatusOr<bool> SnapshotWorker::WriteSome(WriteJob& job) {
   const size_t enough = QUORATE_BUGGIFY("tiny-snapshot-slice") ? 1 : kSliceBytes;
-  for (size_t bytes = 0, counted = 0; bytes < enough;) {
+  const Instant until = clock_->Now() + kSliceTime;
+  for (size_t bytes = 0, counted = 0; bytes == 0 || (bytes < enough && clock_->Now() < until);) {
     std::optional<std::string> record;
     absl::Status got = Guarded(
         "the state machine's snapshot failed",

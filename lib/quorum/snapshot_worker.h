@@ -102,6 +102,8 @@ class SnapshotWorker {
 
  private:
   static constexpr size_t kSliceBytes = 1u << 20;
+  // The application's source may be slow, and Shutdown and the followers' pieces wait for the running slice.
+  static constexpr absl::Duration kSliceTime = absl::Milliseconds(20);
   static constexpr size_t kReadersMax = 4;
   static constexpr absl::Duration kReaderIdleMax = absl::Seconds(30);
 

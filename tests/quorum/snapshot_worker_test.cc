@@ -10,6 +10,7 @@
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/testing/manual_executor.h"
+#include "quorum/admin/recovery/backup_files.h"
 #include "storage/snapshot_format.h"
 #include "support/catch.h"
 #include "testing/sim_file_system.h"
@@ -76,11 +77,11 @@ class Bench {
     storage.path = "/data";
     storage.files = &files;
     storage.executors = &executors_;
-    storage.clock = &clock_;
+    storage.clock = &clock;
     directory_ = *DataDirectory::Open(std::move(storage));
     std::unique_ptr<SnapshotStore> store = directory_->MakeSnapshotStore();
     REQUIRE(store->Open().ok());
-    worker = std::make_unique<SnapshotWorker>(kCluster, std::move(store), &executors_, &clock_, NullLogSink());
+    worker = std::make_unique<SnapshotWorker>(kCluster, std::move(store), &executors_, &clock, NullLogSink());
   }
   ~Bench() {
     worker.reset();
@@ -125,11 +126,8 @@ class Bench {
                        [&](const std::string& name) { return absl::StrContains(name, part); });
   }
 
- private:
-  testing::ManualClock clock_;
-
- public:
-  testing::ManualExecutor executor{&clock_};
+  testing::ManualClock clock;
+  testing::ManualExecutor executor{&clock};
   testing::SimFileSystem files;
 
  private:
@@ -174,6 +172,41 @@ TEST_CASE("a received file that doesn't verify takes no snapshot of this node's 
   REQUIRE(chunk.ok());
   CHECK(chunk->info == **bench.written);
   CHECK_FALSE(bench.HasFile("part"));
+}
+
+// Endless small records, each of which takes 100 ms.
+class SlowSource final : public SnapshotSource {
+ public:
+  explicit SlowSource(testing::ManualClock* clock) : clock_(clock) {}
+  absl::StatusOr<std::optional<std::string>> Next() override {
+    clock_->Advance(absl::Milliseconds(100));
+    return std::string(100, 'x');
+  }
+
+ private:
+  testing::ManualClock* const clock_;
+};
+
+TEST_CASE("a slow source keeps neither a follower's piece nor the end of a snapshot or backup waiting",
+          "[quorum][snapshot]") {
+  Bench bench;
+  const Instant began = bench.clock.Now();
+  SECTION("a snapshot") {
+    bench.worker->Write(Head(), std::make_unique<SlowSource>(&bench.clock),
+                        [&](absl::StatusOr<SnapshotInfo> info) { bench.written = std::move(info); });
+    bool is_answered = false;
+    bench.worker->ReadChunk(kAt, 0, 100, [&](const absl::StatusOr<raft::SnapshotChunk>&) { is_answered = true; });
+    while (!is_answered) REQUIRE(bench.executor.RunOne());
+    bench.worker->StopReading();
+    bench.executor.RunUntilIdle();
+    CHECK(bench.written.has_value());
+  }
+  SECTION("a backup") {
+    BackupWriter backup(&bench.files, &bench.clock, "/backup", {kCluster, {}, kAt},
+                        std::make_unique<SlowSource>(&bench.clock));
+    for (int step = 0; step < 3; ++step) CHECK_FALSE(backup.Step().value());
+  }
+  CHECK(bench.clock.Now() - began < absl::Seconds(1));
 }
 
 TEST_CASE("the same snapshot, received and taken, is one", "[quorum][snapshot]") {

@@ -26,6 +26,7 @@ constexpr absl::string_view kManifestName = "manifest";
 constexpr absl::string_view kBackupStateName = "state";
 constexpr uint64_t kManifestBytesMax = 64u << 10;
 constexpr size_t kBackupStepBytes = 1u << 20;
+constexpr absl::Duration kBackupStepTime = absl::Milliseconds(20);  // Shutdown waits for the running step
 constexpr size_t kBackupPartBytes = 512u << 10;
 // Few dirty pages keep the log's own syncs quick.
 constexpr uint64_t kBackupSyncBytes = 16u << 20;
@@ -159,9 +160,9 @@ absl::Status WriteBackupPart(FileSystem* files, const std::string& directory, ui
   return status.ok() ? storage::ReplaceFile(files, directory, kManifestName, *part.manifest) : status;
 }
 
-BackupWriter::BackupWriter(FileSystem* files, std::string directory, const BackupInfo& info,
+BackupWriter::BackupWriter(FileSystem* files, Clock* clock, std::string directory, const BackupInfo& info,
                            std::unique_ptr<SnapshotSource> source)
-    : files_(files), directory_(std::move(directory)), info_(info), source_(std::move(source)) {
+    : files_(files), clock_(clock), directory_(std::move(directory)), info_(info), source_(std::move(source)) {
   info_.created = absl::FromUnixMillis(absl::ToUnixMillis(info.created));
 }
 
@@ -193,8 +194,9 @@ absl::Status BackupWriter::Begin() {
 }
 
 absl::Status BackupWriter::WriteSome() {
+  const Instant until = clock_->Now() + kBackupStepTime;
   for (size_t bytes = 0;;) {
-    if (bytes >= kBackupStepBytes) return absl::OkStatus();
+    if (bytes >= kBackupStepBytes || (bytes > 0 && clock_->Now() >= until)) return absl::OkStatus();
     const absl::StatusOr<std::optional<std::string>> record = source_->Next();
     if (!record.ok()) return record.status();
     if (!record->has_value()) break;

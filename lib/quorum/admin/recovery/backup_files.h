@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "quorate/backup.h"
+#include "quorate/environment.h"
 #include "quorum/snapshot_file.h"
 
 namespace quorate::quorum {
@@ -19,11 +20,12 @@ namespace quorate::quorum {
 class BackupWriter {
  public:
   // The writer fills in the size and the digest of `info`.
-  BackupWriter(FileSystem* files, std::string directory, const BackupInfo& info,
+  BackupWriter(FileSystem* files, Clock* clock, std::string directory, const BackupInfo& info,
                std::unique_ptr<SnapshotSource> source);
   ~BackupWriter();  // removes the state of a backup that isn't complete
 
-  // Writes or verifies about a megabyte. Returns true once the backup is complete. No call follows that, or an error.
+  // Writes or verifies about a megabyte, or less if the source is slow. Returns true once the backup is complete. No
+  // call follows that, or an error.
   absl::StatusOr<bool> Step();
   [[nodiscard]] const BackupInfo& info() const { return info_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }
@@ -34,6 +36,7 @@ class BackupWriter {
   absl::Status VerifySome();
 
   FileSystem* const files_;
+  Clock* const clock_;
   const std::string directory_;
   BackupInfo info_;
   std::unique_ptr<SnapshotSource> source_;

@@ -73,7 +73,7 @@ void BackupTaker::Write(uint64_t number, HistoryId history, absl::StatusOr<Captu
   info.host_version = captured->versions.host_version;
   info.migrations = captured->versions.migrations;
   info.is_confirmed = is_confirmed;
-  Continue(number, std::make_unique<BackupWriter>(files_, directory, info, std::move(captured->source)));
+  Continue(number, std::make_unique<BackupWriter>(files_, clock_, directory, info, std::move(captured->source)));
 }
 
 // On the log's disk, a backup gives way when a checkpoint does, and so before proposals do (M-101).

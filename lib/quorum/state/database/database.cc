@@ -296,7 +296,7 @@ absl::Status Database::SetAside() {
   BackupInfo info{cluster_, note_.history, stored(), clock_->WallNow(), /*is_database=*/true};
   info.host_version = note_.versions.host_version;
   info.migrations = note_.versions.migrations;
-  BackupWriter writer(files_, backup, info, ReadCheckpoint(files_, made));
+  BackupWriter writer(files_, clock_, backup, info, ReadCheckpoint(files_, made));
   absl::StatusOr<bool> complete = false;
   while (complete.ok() && !*complete) complete = writer.Step();
   if (complete.ok())
