@@ -192,13 +192,18 @@ class ClusterMember {
   absl::StatusOr<std::string> Write(absl::string_view topic, absl::string_view key, std::string record,
                                     const WriteOptions& options = {});
   virtual void Write(absl::string_view topic, absl::string_view key, std::string record, const WriteOptions& options,
-                     KeyedDone done);
+                     KeyedDone done) = 0;
+  // Likewise for several records of one key: in this order, and all or none.
+  absl::StatusOr<WriteResults> WriteAll(absl::string_view topic, absl::string_view key,
+                                        std::vector<std::string> records, const WriteOptions& options = {});
+  virtual void WriteAll(absl::string_view topic, absl::string_view key, std::vector<std::string> records,
+                        const WriteOptions& options, WriteAllDone done) = 0;
 
   // Returns what the state machine's Query answers, once it has every write that had completed before this call.
   absl::StatusOr<std::string> Query(absl::string_view topic, absl::string_view key, std::string question,
                                     absl::Duration timeout = absl::Seconds(5));
   virtual void Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout,
-                     KeyedDone done);
+                     KeyedDone done) = 0;
 
   // Puts the question to every partition, and returns the answer or the error of each, by partition. Each answer is
   // as Query's, but together they are no snapshot of the topic. The timeout covers them all. The call itself fails
@@ -208,7 +213,7 @@ class ClusterMember {
   absl::StatusOr<PartitionAnswers> QueryAllPartitions(absl::string_view topic, std::string question,
                                                       absl::Duration timeout = absl::Seconds(5));
   virtual void QueryAllPartitions(absl::string_view topic, std::string question, absl::Duration timeout,
-                                  PartitionAnswersDone done);
+                                  PartitionAnswersDone done) = 0;
 };
 
 }  // namespace quorate

@@ -18,6 +18,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -51,6 +52,10 @@ class LeaderContext {
   // kEpochMismatch, and OutcomeOf says whether the record may still take effect.
   virtual absl::StatusOr<std::string> Write(std::string record, WriteOptions options) = 0;
   absl::StatusOr<std::string> Write(std::string record) { return Write(std::move(record), WriteOptions()); }
+  virtual absl::StatusOr<WriteResults> WriteAll(std::vector<std::string> records, WriteOptions options) = 0;
+  absl::StatusOr<WriteResults> WriteAll(std::vector<std::string> records) {
+    return WriteAll(std::move(records), WriteOptions());
+  }
 
   // QuorumMember::Read. The context's end wakes it with kEpochMismatch, unless `read` has begun.
   template <typename F>

@@ -107,16 +107,20 @@ class ProposalClient {
   // Replicates the record exactly once, whatever `exactly_once` says, and returns what Apply left as its result. Writes
   // that overlap may be applied in any order. The forms without `done` block, and fail with kRefused inside a callback.
   absl::StatusOr<std::string> Write(std::string record, const WriteOptions& options = {});
-  virtual void Write(std::string record, const WriteOptions& options, WriteDone done);
-  // Instead of Write, for a client with a topic: as ClusterMember::Write.
+  void Write(std::string record, const WriteOptions& options, WriteDone done);
+  // Likewise for several records: in this order, and all or none.
+  absl::StatusOr<WriteResults> WriteAll(std::vector<std::string> records, const WriteOptions& options = {});
+  void WriteAll(std::vector<std::string> records, const WriteOptions& options, WriteAllDone done);
+  // Instead of those, for a client with a topic: as ClusterMember::Write and WriteAll.
   absl::StatusOr<std::string> WriteByKey(absl::string_view key, std::string record, const WriteOptions& options = {});
-  virtual void WriteByKey(absl::string_view key, std::string record, const WriteOptions& options, WriteDone done);
+  void WriteByKey(absl::string_view key, std::string record, const WriteOptions& options, WriteDone done);
+  absl::StatusOr<WriteResults> WriteAllByKey(absl::string_view key, std::vector<std::string> records,
+                                             const WriteOptions& options = {});
+  void WriteAllByKey(absl::string_view key, std::vector<std::string> records, const WriteOptions& options,
+                     WriteAllDone done);
 
   virtual void Propose(std::string record, const ProposeOptions& options,
                        absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) = 0;
-  // All of `records`, in order, or none; at least one.
-  virtual void ProposeAll(std::vector<std::string> records, const ProposeOptions& options,
-                          absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) = 0;
   // Linearizable; on the node that proposals go to. An empty query is a barrier.
   virtual void Read(std::string query, absl::Duration timeout,
                     absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>) &&> done) = 0;
@@ -142,6 +146,11 @@ class ProposalClient {
     uint64_t messages_in = 0;
   };
   [[nodiscard]] virtual Counters counters() const = 0;
+
+ private:
+  virtual void WriteRecords(std::optional<absl::string_view> key, std::vector<std::string> records,
+                            const WriteOptions& options,
+                            absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) = 0;
 };
 
 }  // namespace quorate

@@ -184,12 +184,15 @@ class QuorumMember {
   // fail with kRefused inside a callback of the node or its state machine.
 
   // Replicates the record exactly once, and returns what Apply left as its result, once it is applied here. After an
-  // error, OutcomeOf says whether the record may still take effect. QuorumNode::Write takes several records.
+  // error, OutcomeOf says whether the record may still take effect.
   absl::StatusOr<std::string> Write(std::string record, const WriteOptions& options = {});
   void Write(std::string record, const WriteOptions& options, WriteDone done);
   // The same with only a timeout.
   absl::StatusOr<std::string> Write(std::string record, absl::Duration timeout);
   void Write(std::string record, internal::WriteCallback done, absl::Duration timeout = absl::Seconds(5));
+  // Likewise for several records: in this order, and all or none.
+  absl::StatusOr<WriteResults> WriteAll(std::vector<std::string> records, const WriteOptions& options = {});
+  void WriteAll(std::vector<std::string> records, const WriteOptions& options, WriteAllDone done);
 
   // Opens a session for a client of the application's own protocol, to be used in WriteOptions::id. These sessions
   // count toward QuorumOptions::sessions_max. After an error, call it again.
@@ -200,19 +203,11 @@ class QuorumMember {
   // exception of `read` becomes the call's error.
   template <typename F>
   ReadResult<F> Read(F read, absl::Duration timeout = absl::Seconds(5)) {
-    ReadResult<F> result;
-    const absl::Status ran = RunReadAndWait([&] { result = internal::ResultOf(read); }, timeout);
-    if (!ran.ok()) result = ran;
-    return result;
+    return node()->Read(std::move(read), timeout);
   }
   template <typename F>
   void Read(F read, absl::AnyInvocable<void(ReadResult<F>) &&> done, absl::Duration timeout = absl::Seconds(5)) {
-    const auto result = std::make_shared<ReadResult<F>>();
-    RunRead([result, read = std::move(read)]() mutable { *result = internal::ResultOf(read); }, timeout,
-            [result, done = std::move(done)](const absl::Status& ran) mutable {
-              if (!ran.ok()) *result = ran;
-              if (done) std::move(done)(std::move(*result));
-            });
+    node()->Read(std::move(read), std::move(done), timeout);
   }
 
   // QuorumNode::SetVoters, for a list as ParseMembers reads it. Start the new members first, with a list that also has
@@ -220,10 +215,6 @@ class QuorumMember {
   absl::Status SetMembers(absl::string_view members, VoterChangeOptions options = {});
   // See QuorumNode::CompareReplicas.
   absl::StatusOr<ReplicaComparison> CompareReplicas(absl::Duration timeout = absl::Seconds(30));
-
- private:
-  void RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
-  absl::Status RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout);
 };
 
 }  // namespace quorate

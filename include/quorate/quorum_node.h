@@ -10,7 +10,7 @@
 //
 // Promises: a proposal that completes with OK is on the disks of a majority and applied here; one
 // that fails says whether it can still take effect (OutcomeOf). Every callback runs exactly once. No call
-// blocks (but Create, Start and Shutdown), none throws, and every one has a finite deadline. A broken invariant or
+// with a callback blocks, none throws, and every one has a finite deadline. A broken invariant or
 // disk halts the node, not your process: Describe() and the fault callback say why.
 //
 // All methods are thread-safe. Callbacks run on the node's apply thread unless noted, one at a time with all of your
@@ -27,6 +27,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -44,12 +45,14 @@
 #include "quorate/metrics.h"
 #include "quorate/quorum_level.h"
 #include "quorate/quorum_types.h"
+#include "quorate/read_result.h"
 #include "quorate/replica_comparison.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
 #include "quorate/transport.h"
 #include "quorate/types.h"
 #include "quorate/voter_change.h"
+#include "quorate/write_options.h"
 
 namespace quorate {
 namespace raft {
@@ -310,6 +313,33 @@ class QuorumNode {
   // committed before the call, and is durable and verified when `done` runs. Any node, one backup at a time.
   virtual void Backup(const std::string& directory, absl::Duration timeout,
                       absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done);
+
+  // ---- As on a QuorumMember, for a host's group. Link quorate::member or quorate::multiraft. The forms without `done`
+  // block, and fail with kRefused inside a callback of this node or its state machine.
+  absl::StatusOr<std::string> Write(std::string record, const WriteOptions& options = {});
+  void Write(std::string record, const WriteOptions& options, WriteDone done);
+  absl::StatusOr<WriteResults> WriteAll(std::vector<std::string> records, const WriteOptions& options = {});
+  void WriteAll(std::vector<std::string> records, const WriteOptions& options, WriteAllDone done);
+  template <typename F>
+  ReadResult<F> Read(F read, absl::Duration timeout = absl::Seconds(5)) {
+    ReadResult<F> result;
+    const absl::Status ran = RunReadAndWait([&] { result = internal::ResultOf(read); }, timeout);
+    if (!ran.ok()) result = ran;
+    return result;
+  }
+  template <typename F>
+  void Read(F read, absl::AnyInvocable<void(ReadResult<F>) &&> done, absl::Duration timeout = absl::Seconds(5)) {
+    const auto result = std::make_shared<ReadResult<F>>();
+    RunRead([result, read = std::move(read)]() mutable { *result = internal::ResultOf(read); }, timeout,
+            [result, done = std::move(done)](const absl::Status& ran) mutable {
+              if (!ran.ok()) *result = ran;
+              if (done) std::move(done)(std::move(*result));
+            });
+  }
+
+ private:
+  void RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
+  absl::Status RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout);
 };
 
 }  // namespace quorate

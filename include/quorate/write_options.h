@@ -1,6 +1,7 @@
 // File: quorate/write_options.h
 //
-// The options of Write, which applies a record exactly once. QuorumMember, ClusterMember and ProposalClient share them.
+// The options and results of Write and WriteAll, which apply records exactly once. Members, groups, ClusterMember and
+// ProposalClient share them.
 //
 //   member->Write("delete old rows", {.timeout = absl::Seconds(30), .frees_space = true});
 #ifndef QUORATE_WRITE_OPTIONS_H_
@@ -9,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -27,7 +29,7 @@ struct WriteOptions {
   // version (quorate/host_version.h).
   int32_t host_version = 0;
 
-  // Only a QuorumMember takes the next two. Calls by key and a ProposalClient refuse them with kInvalidArgument.
+  // Only a member or a group takes the next two. Calls by key and a ProposalClient refuse them with kInvalidArgument.
   //
   // The write fails with kEpochMismatch unless this very member leads that epoch. It is never passed on to another
   // leader. Once it is appended, it may still end as unknown and commit.
@@ -41,6 +43,11 @@ struct WriteOptions {
 
 // Gets what Apply left as the record's result. After an error, OutcomeOf says whether the record may still take effect.
 using WriteDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
+
+// WriteAll puts its records into the log in their order, with nothing between them, and all or none. Apply may still
+// refuse some, so each record has its own result or refusal. The limits of one record hold for their sum.
+using WriteResults = std::vector<absl::StatusOr<std::string>>;
+using WriteAllDone = absl::AnyInvocable<void(absl::StatusOr<WriteResults>) &&>;
 
 }  // namespace quorate
 

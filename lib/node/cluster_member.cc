@@ -176,6 +176,10 @@ class RunningMember final : public ClusterMember {
              KeyedDone done) override {
     keys_->Write(topic, key, std::move(record), options, std::move(done));
   }
+  void WriteAll(absl::string_view topic, absl::string_view key, std::vector<std::string> records,
+                const WriteOptions& options, WriteAllDone done) override {
+    keys_->WriteAll(topic, key, std::move(records), options, std::move(done));
+  }
   void Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout,
              KeyedDone done) override {
     keys_->Query(topic, key, std::move(question), timeout, std::move(done));
@@ -356,19 +360,11 @@ absl::StatusOr<ClusterMember::PartitionAnswers> ClusterMember::QueryAllPartition
       [&](PartitionAnswersDone done) { QueryAllPartitions(topic, std::move(question), timeout, std::move(done)); });
 }
 
-void ClusterMember::Write(absl::string_view /*topic*/, absl::string_view /*key*/, std::string /*record*/,
-                          const WriteOptions& /*options*/, KeyedDone done) {
-  if (done) std::move(done)(absl::UnimplementedError("this subclass of ClusterMember lacks Write"));
-}
-
-void ClusterMember::Query(absl::string_view /*topic*/, absl::string_view /*key*/, std::string /*question*/,
-                          absl::Duration /*timeout*/, KeyedDone done) {
-  if (done) std::move(done)(absl::UnimplementedError("this subclass of ClusterMember lacks Query"));
-}
-
-void ClusterMember::QueryAllPartitions(absl::string_view /*topic*/, std::string /*question*/,
-                                       absl::Duration /*timeout*/, PartitionAnswersDone done) {
-  if (done) std::move(done)(absl::UnimplementedError("this subclass of ClusterMember lacks QueryAllPartitions"));
+absl::StatusOr<WriteResults> ClusterMember::WriteAll(absl::string_view topic, absl::string_view key,
+                                                     std::vector<std::string> records, const WriteOptions& options) {
+  if (absl::Status refusal = node::KeyService::CheckMayWait(); !refusal.ok()) return refusal;
+  return Await<absl::StatusOr<WriteResults>>(
+      [&](WriteAllDone done) { WriteAll(topic, key, std::move(records), options, std::move(done)); });
 }
 
 }  // namespace quorate

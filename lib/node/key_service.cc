@@ -85,6 +85,16 @@ void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, Clock
   service::RunQuery(node, {timeout, is_awaited, std::move(ask), std::move(done), {clock, deadline, use_node}});
 }
 
+service::KeyCall WriteCallOf(absl::string_view topic, absl::string_view key, std::vector<std::string> records,
+                             const WriteOptions& options) {
+  return {.topic = std::string(topic),
+          .key = std::string(key),
+          .records = std::move(records),
+          .timeout = options.timeout,
+          .frees_space = options.frees_space,
+          .host_version = options.host_version};
+}
+
 }  // namespace
 
 std::shared_ptr<KeyService> KeyService::Attach(Parts parts) {
@@ -120,18 +130,21 @@ void KeyService::Stop() {
 
 void KeyService::Write(absl::string_view topic, absl::string_view key, std::string record, const WriteOptions& options,
                        Done done) {
-  service::KeyCall call{.topic = std::string(topic), .key = std::string(key), .timeout = options.timeout};
-  call.records.push_back(std::move(record));
-  call.frees_space = options.frees_space;
-  call.host_version = options.host_version;
-  Call(std::move(call), std::move(done), service::CheckFollowsLeader(options));
+  Call(WriteCallOf(topic, key, service::OneRecord(std::move(record)), options),
+       service::HeedingRefusal(service::WithOneResult(std::move(done))), service::CheckFollowsLeader(options));
+}
+
+void KeyService::WriteAll(absl::string_view topic, absl::string_view key, std::vector<std::string> records,
+                          const WriteOptions& options, WriteAllDone done) {
+  auto end = service::HeedingRefusal(service::WithEachResult(records.size(), std::move(done)));
+  Call(WriteCallOf(topic, key, std::move(records), options), std::move(end), service::CheckFollowsLeader(options));
 }
 
 void KeyService::Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout,
                        Done done) {
   service::KeyCall call{.topic = std::string(topic), .key = std::string(key), .is_query = true, .timeout = timeout};
   call.records.push_back(std::move(question));
-  Call(std::move(call), std::move(done));
+  Call(std::move(call), service::WithOneResult(std::move(done)));
 }
 
 void KeyService::QueryAllPartitions(absl::string_view topic, std::string question, absl::Duration timeout,
@@ -162,15 +175,14 @@ absl::Status KeyService::CheckMayWait() {
       "a blocking call inside a callback would wait for its own thread; use the form that takes a callback");
 }
 
-void KeyService::Call(service::KeyCall call, Done done, const absl::Status& refusal) {
-  if (!done) done = [](const absl::StatusOr<std::string>&) {};
-  if (!gate_.Enter()) return std::move(done)(InstanceStopped());
-  call.done = [this, writes = !call.is_query, done = std::move(done)](absl::StatusOr<Proposed> result) mutable {
-    if (writes) quorum::HeedRefusal(&result);
+template <typename End>
+void KeyService::Call(service::KeyCall call, End end, const absl::Status& refusal) {
+  if (!gate_.Enter()) return end(InstanceStopped());
+  call.done = [this, end = std::move(end)](absl::StatusOr<Proposed> result) mutable {
     // The callback is also destroyed in there, because it may hold the last reference to the member.
     port_.run_callback([&] {
-      if (!result.ok()) return std::exchange(done, nullptr)(result.status());
-      std::exchange(done, nullptr)(std::move(result->results.front()));
+      End own = std::move(end);
+      own(std::move(result));
     });
   };
   if (const absl::StatusOr<service::KeyRouter*> router = refusal.ok() ? Router() : refusal; router.ok()) {

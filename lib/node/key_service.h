@@ -44,6 +44,8 @@ class KeyService : public std::enable_shared_from_this<KeyService> {
   // As in ClusterMember.
   void Write(absl::string_view topic, absl::string_view key, std::string record, const WriteOptions& options,
              Done done);
+  void WriteAll(absl::string_view topic, absl::string_view key, std::vector<std::string> records,
+                const WriteOptions& options, WriteAllDone done);
   void Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout, Done done);
   void QueryAllPartitions(absl::string_view topic, std::string question, absl::Duration timeout,
                           ClusterMember::PartitionAnswersDone done);
@@ -55,7 +57,8 @@ class KeyService : public std::enable_shared_from_this<KeyService> {
  private:
   void Serve(InstancePort port);
   void Stop();
-  void Call(service::KeyCall call, Done done, const absl::Status& refusal = absl::OkStatus());
+  template <typename End>
+  void Call(service::KeyCall call, End end, const absl::Status& refusal = absl::OkStatus());
   absl::StatusOr<service::KeyRouter*> Router();
   // `remote` is null for this instance's own request.
   void OnRequest(service::KeyRequest request, const RpcRequest* remote, RpcReply reply);

@@ -147,18 +147,14 @@ class ProposalClientImpl final : public ProposalClient {
         target_(std::make_shared<Target>(options_.servers.front(), std::nullopt)) {}
   ~ProposalClientImpl() override { Close(); }
 
-  void Write(std::string record, const WriteOptions& options, WriteDone done) override;
-  void Propose(std::string record, const ProposeOptions& options, ProposedDone done) override {
-    std::vector<std::string> records;
-    records.push_back(std::move(record));
-    ProposeAll(std::move(records), options, std::move(done));
-  }
-  void ProposeAll(std::vector<std::string> records, const ProposeOptions& options, ProposedDone done) override;
+  void Propose(std::string record, const ProposeOptions& options, ProposedDone done) override;
   void Read(std::string query, absl::Duration timeout, AnswerDone done) override;
   void Close() override;
   [[nodiscard]] Counters counters() const override;
 
  private:
+  void WriteRecords(std::optional<absl::string_view> key, std::vector<std::string> records, const WriteOptions& options,
+                    ProposedDone done) override;
   void Begin(CallPtr call);
   absl::Status Admit(size_t records, size_t bytes, absl::Duration timeout);  // with mutex_ held
   void BeginWrite(quorum::SessionWrite write);
@@ -221,8 +217,8 @@ class ProposalClientImpl final : public ProposalClient {
 
 // ---- Calls -----------------------------------------------------------------------------------------
 
-void ProposalClientImpl::ProposeAll(std::vector<std::string> records, const ProposeOptions& options,
-                                    ProposedDone done) {
+void ProposalClientImpl::Propose(std::string record, const ProposeOptions& options, ProposedDone done) {
+  std::vector<std::string> records = service::OneRecord(std::move(record));
   if (!done) done = [](const absl::StatusOr<Proposed>&) {};
   if (options.key.has_value()) return service::CallBack(done, service::KeyWithoutTopic());
   // A server that forwards could pass a copy on long after its repetition, and so undo a later write.
@@ -239,14 +235,15 @@ void ProposalClientImpl::ProposeAll(std::vector<std::string> records, const Prop
   Begin(std::move(call));
 }
 
-void ProposalClientImpl::Write(std::string record, const WriteOptions& options, WriteDone done) {
+void ProposalClientImpl::WriteRecords(std::optional<absl::string_view> key, std::vector<std::string> records,
+                                      const WriteOptions& options, ProposedDone done) {
+  if (key.has_value()) return service::CallBack(done, service::KeyWithoutTopic());
   if (absl::Status bad = service::CheckFollowsLeader(options); !bad.ok())
-    return done ? service::CallBack(done, std::move(bad)) : void();
-  quorum::SessionWrite write{.terms = {options.host_version, options.frees_space},
-                             .timeout = options.timeout,
-                             .done = service::WithResultOrRefusal(std::move(done))};
-  write.records.push_back(std::move(record));
-  BeginWrite(std::move(write));
+    return service::CallBack(done, std::move(bad));
+  BeginWrite({.records = std::move(records),
+              .terms = {options.host_version, options.frees_space},
+              .timeout = options.timeout,
+              .done = std::move(done)});
 }
 
 void ProposalClientImpl::Read(std::string query, absl::Duration timeout, AnswerDone done) {

@@ -215,7 +215,7 @@ TEST_CASE("Hosts spread their leaders, let idle groups sleep, and need no descri
   CHECK(Soon(is_even_and_asleep));
 }
 
-TEST_CASE("A group takes writes on every host", "[multiraft]") {
+TEST_CASE("A group takes writes and reads on every host", "[multiraft]") {
   Hosts hosts(1, {});
   hosts.Write(0, "a");
   for (const int id : {1, 2, 3}) {
@@ -225,6 +225,10 @@ TEST_CASE("A group takes writes on every host", "[multiraft]") {
         [&](auto done) { replica->node->Write({.records = {"b"}, .timeout = absl::Seconds(60)}, std::move(done)); });
     REQUIRE(written.status() == absl::OkStatus());
     CHECK(replica->node->Describe().applied_end > written->base_offset);
+    const WriteOptions patiently{.timeout = absl::Seconds(60)};
+    REQUIRE(replica->node->Write("write c", patiently).ok());
+    CHECK(replica->node->WriteAll({"cas c d", "cas c e"}, patiently).value() == WriteResults{"1", "0"});
+    CHECK(replica->node->Read([&] { return replica->state.value; }, patiently.timeout).value() == "d");
   }
 }
 

@@ -97,9 +97,11 @@ TEST_CASE("The leader's work runs once in each epoch, and writes in that one", "
     if (last_epoch.exchange(leader.epoch().value()) >= leader.epoch().value()) ++mistakes;
     const absl::StatusOr<std::string> written = leader.Write("+1");
     if (written.ok() && !written->ends_with(absl::StrCat(" in ", leader.epoch().value()))) ++mistakes;
+    if (const auto two = leader.WriteAll({"+1", "+1"}); two.ok() && two->size() != 2) ++mistakes;
     if (written.ok() && leader.Read([] { return 7; }).value_or(0) == 7) works_at = id;
     if (leader.Sleep(absl::InfiniteDuration()) || leader.IsLeading()) ++mistakes;
     if (Verdict(leader.Write("+1").status()) != "epoch_mismatch not_applied") ++mistakes;
+    if (Verdict(leader.WriteAll({"+1"}).status()) != "epoch_mismatch not_applied") ++mistakes;
     if (Verdict(leader.Read([] {})) != "epoch_mismatch not_applied") ++mistakes;
   });
   for (const int id : {1, 2, 3, 1}) {

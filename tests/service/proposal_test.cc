@@ -143,17 +143,10 @@ TEST_CASE("The records of one proposal stand together, and have a result each") 
   ProposalCluster cluster;
   for (const ProposalMode mode : {ProposalMode::kStream, ProposalMode::kUnary}) {
     const auto client = cluster.Client(mode);
-    Answers<Proposed> answers;
-    client->ProposeAll({"a", "b", "c"}, {}, answers.Next());
-    client->ProposeAll({"d"}, {}, answers.Next());
-    const auto all = answers.Wait();
-    REQUIRE(all.size() == 2);
-    INFO(all[0].status().ToString());
-    REQUIRE(all[0].ok());
-    REQUIRE(all[0]->results.size() == 3);
-    CHECK(absl::EndsWith(all[0]->results[2], ":c"));
-    REQUIRE(all[1].ok());
-    CHECK(all[1]->results.size() == 1);
+    const absl::StatusOr<WriteResults> results = client->WriteAll({"a", "b", "c"}, {.timeout = absl::Minutes(1)});
+    REQUIRE(results.status() == absl::OkStatus());
+    REQUIRE(results->size() == 3);
+    CHECK(absl::EndsWith(results->at(2).value(), ":c"));
   }
 }
 
@@ -221,19 +214,18 @@ TEST_CASE("What can't be is refused with its reason, and certainly not applied")
     ProposeOptions this_epoch;
     this_epoch.expected_epoch = epoch;
     client->Propose("y", this_epoch, answers.Next());
-    client->ProposeAll({}, {}, answers.Next());
+    CHECK(ReasonOf(client->WriteAll({}).status()) == Reason::kInvalidArgument);
     ProposeOptions no_time;
     no_time.timeout = absl::ZeroDuration();
     client->Propose("x", no_time, answers.Next());
     client->Propose(std::string(limits::kProposalBytesMax + 1, 'x'), {}, answers.Next());
     const auto all = answers.Wait();
-    REQUIRE(all.size() == 5);
+    REQUIRE(all.size() == 4);
     CHECK(ReasonOf(all[0].status()) == Reason::kEpochMismatch);
     CHECK(all[1].ok());
     CHECK(ReasonOf(all[2].status()) == Reason::kInvalidArgument);
-    CHECK(ReasonOf(all[3].status()) == Reason::kInvalidArgument);
-    CHECK(ReasonOf(all[4].status()) == Reason::kTooLarge);
-    for (const int i : {0, 2, 3, 4}) CHECK(OutcomeOf(all[i].status()) == Outcome::kNotApplied);
+    CHECK(ReasonOf(all[3].status()) == Reason::kTooLarge);
+    for (const int i : {0, 2, 3}) CHECK(OutcomeOf(all[i].status()) == Outcome::kNotApplied);
   }
   CHECK(cluster.member(cluster.Leader()).tally.TimesApplied("x") == 0);
   ProposalClientOptions nowhere;
@@ -244,14 +236,10 @@ TEST_CASE("What can't be is refused with its reason, and certainly not applied")
 TEST_CASE("A proposal with too many records is refused alone") {
   ProposalCluster cluster;
   const auto client = cluster.Client(ProposalMode::kStream, {cluster.endpoint(cluster.Leader())});
-  Answers<Proposed> answers;
-  client->ProposeAll(std::vector<std::string>(limits::kBatchRecordsMax + 1), {}, answers.Next());
-  client->Propose("x", {}, answers.Next());
-  const auto all = answers.Wait();
-  REQUIRE(all.size() == 2);
-  CHECK(ReasonOf(all[0].status()) == Reason::kTooLarge);
-  CHECK(OutcomeOf(all[0].status()) == Outcome::kNotApplied);
-  CHECK(all[1].ok());
+  const absl::Status refusal = client->WriteAll(std::vector<std::string>(limits::kBatchRecordsMax + 1)).status();
+  CHECK(ReasonOf(refusal) == Reason::kTooLarge);
+  CHECK(OutcomeOf(refusal) == Outcome::kNotApplied);
+  CHECK(ProposeAndWait(*client, "x").ok());
 }
 
 TEST_CASE("A window bounds what is open, and a query needs somebody who answers it") {

@@ -57,13 +57,32 @@ TEST_CASE("Of the proposals that share a message, only the refused ones fail", "
   Answers<Proposed> answers;
   for (int i = 0; i < 100; ++i)
     client->Propose(i % 2 == 0 ? refused : "fine", {.timeout = kRefusalPatience}, answers.Next());
-  client->ProposeAll({refused, "fine"}, {.timeout = kRefusalPatience}, answers.Next());
+  const WriteResults both = client->WriteAll({refused, "fine"}, {.timeout = kRefusalPatience}).value();
   const std::vector<absl::StatusOr<Proposed>> all = answers.Wait();
-  REQUIRE(all.size() == 101);
+  REQUIRE(all.size() == 100);
   for (size_t i = 0; i < 100; ++i)
     CHECK(all[i].status().code() == (i % 2 == 0 ? absl::StatusCode::kNotFound : absl::StatusCode::kOk));
-  CheckIsRefusal(ResultOrRefusal(all[100].value().results.at(0)).status(), absl::StatusCode::kNotFound);
-  CHECK(ResultOrRefusal(all[100].value().results.at(1)).ok());
+  CheckIsRefusal(both.at(0).status(), absl::StatusCode::kNotFound);
+  CHECK(both.at(1).ok());
+}
+
+TEST_CASE("WriteAll gives each record its result or refusal, also an only one", "[refusals]") {
+  ProposalCluster cluster;
+  const auto client = cluster.Client(ProposalMode::kStream);
+  const std::string refused = RecordRefusedWith(absl::StatusCode::kNotFound);
+  const auto check = [&](auto& writer) {
+    const WriteResults three = writer.WriteAll({"a", refused, "c"}, {.timeout = kRefusalPatience}).value();
+    REQUIRE(three.size() == 3);
+    CHECK(three[0].value().ends_with(":a"));
+    CheckIsRefusal(three[1].status(), absl::StatusCode::kNotFound);
+    CHECK(three[2].value().ends_with(":c"));
+    CheckIsRefusal(writer.WriteAll({refused}, {.timeout = kRefusalPatience}).value().at(0).status(),
+                   absl::StatusCode::kNotFound);
+    CHECK(ReasonOf(writer.WriteAll({}).status()) == Reason::kInvalidArgument);
+  };
+  check(*client);
+  check(*cluster.member(cluster.Leader()).node);
+  check(*cluster.member(cluster.AFollower()).node);
 }
 
 TEST_CASE("A refusal is the status of a gRPC call, and of a node's own Propose", "[refusals]") {

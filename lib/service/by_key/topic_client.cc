@@ -1,5 +1,6 @@
 #include "service/by_key/topic_client.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,31 +19,7 @@ class TopicClient final : public ProposalClient {
       : topic_(std::move(topic)), router_(std::move(router)) {}
   ~TopicClient() override { Close(); }
 
-  void Write(std::string /*record*/, const WriteOptions& /*options*/, WriteDone done) override {
-    if (!done) return;
-    CallBack(done, MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a topic is written with WriteByKey"));
-  }
-
-  void WriteByKey(absl::string_view key, std::string record, const WriteOptions& options, WriteDone done) override {
-    if (absl::Status bad = CheckFollowsLeader(options); !bad.ok())
-      return done ? CallBack(done, std::move(bad)) : void();
-    KeyCall call{.topic = topic_,
-                 .key = std::string(key),
-                 .timeout = options.timeout,
-                 .frees_space = options.frees_space,
-                 .host_version = options.host_version,
-                 .done = WithResultOrRefusal(std::move(done))};
-    call.records.push_back(std::move(record));
-    router_->Call(std::move(call));
-  }
-
   void Propose(std::string record, const ProposeOptions& options, ProposedDone done) override {
-    std::vector<std::string> records;
-    records.push_back(std::move(record));
-    ProposeAll(std::move(records), options, std::move(done));
-  }
-
-  void ProposeAll(std::vector<std::string> records, const ProposeOptions& options, ProposedDone done) override {
     if (!done) done = [](const absl::StatusOr<Proposed>&) {};
     if (!options.key.has_value() || options.expected_epoch.has_value()) {
       return CallBack(done, MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
@@ -50,7 +27,7 @@ class TopicClient final : public ProposalClient {
     }
     router_->Call({.topic = topic_,
                    .key = *options.key,
-                   .records = std::move(records),
+                   .records = OneRecord(std::move(record)),
                    .timeout = options.timeout,
                    .frees_space = options.frees_space,
                    .done = WithRefusalAsError(std::move(done))});
@@ -79,6 +56,22 @@ class TopicClient final : public ProposalClient {
   [[nodiscard]] Counters counters() const override { return router_->counters(); }
 
  private:
+  void WriteRecords(std::optional<absl::string_view> key, std::vector<std::string> records, const WriteOptions& options,
+                    ProposedDone done) override {
+    if (!key.has_value()) {
+      return CallBack(done, MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                                      "a topic is written with WriteByKey or WriteAllByKey"));
+    }
+    if (absl::Status bad = CheckFollowsLeader(options); !bad.ok()) return CallBack(done, std::move(bad));
+    router_->Call({.topic = topic_,
+                   .key = std::string(*key),
+                   .records = std::move(records),
+                   .timeout = options.timeout,
+                   .frees_space = options.frees_space,
+                   .host_version = options.host_version,
+                   .done = std::move(done)});
+  }
+
   const std::string topic_;
   const std::unique_ptr<KeyRouter> router_;
 };

@@ -9,7 +9,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <exception>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/cord.h"
@@ -53,7 +55,7 @@ inline absl::Status CheckCall(size_t records, size_t bytes, absl::Duration timeo
 inline absl::Status CheckFollowsLeader(const WriteOptions& options) {
   if (!options.expected_epoch.has_value() && !options.id.has_value()) return absl::OkStatus();
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                   "only a QuorumMember takes WriteOptions::expected_epoch and WriteOptions::id");
+                   "only a QuorumMember or a host's group takes WriteOptions::expected_epoch and WriteOptions::id");
 }
 
 inline absl::Status KeyWithoutTopic() {
@@ -76,12 +78,38 @@ inline auto WithOneResult(WriteDone done) {
   };
 }
 
-// Likewise for a client, which gets a refusal of the state machine as a result.
-inline auto WithResultOrRefusal(WriteDone done) {
-  return [done = WithOneResult(std::move(done))](absl::StatusOr<Proposed> written) mutable {
+// Likewise for a WriteAll. The refusal of an only record arrives as an error, and becomes that record's result, so that
+// the caller needs no case for a list of one.
+inline auto WithEachResult(size_t records, WriteAllDone done) {
+  return [records, done = std::move(done)](absl::StatusOr<Proposed> written) mutable {
+    if (!done) return;
+    if (!written.ok()) {
+      const absl::Status& error = written.status();
+      const bool is_refused = ReasonOf(error) == Reason::kRefused && OutcomeOf(error) == Outcome::kNotApplied;
+      return records == 1 && is_refused ? std::move(done)(WriteResults{error}) : std::move(done)(error);
+    }
+    WriteResults results;
+    results.reserve(written->results.size());
+    for (std::string& result : written->results)
+      results.push_back(records == 1 ? std::move(result) : ResultOrRefusal(std::move(result)));
+    std::move(done)(std::move(results));
+  };
+}
+
+// Puts one of those two behind a client, which gets a refusal of the state machine as a marked result.
+template <typename Done>
+auto HeedingRefusal(Done done) {
+  return [done = std::move(done)](absl::StatusOr<Proposed> written) mutable {
     quorum::HeedRefusal(&written);
     done(std::move(written));
   };
+}
+
+// A list in braces would copy the record.
+inline std::vector<std::string> OneRecord(std::string record) {
+  std::vector<std::string> records;
+  records.push_back(std::move(record));
+  return records;
 }
 
 // For a client's Propose.

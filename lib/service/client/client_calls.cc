@@ -1,6 +1,8 @@
 // The calls of ProposalClient that are the same with and without a topic, and the defaults of the others.
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "quorate/blocking.h"
 #include "quorate/proposal_client.h"
@@ -28,13 +30,37 @@ absl::StatusOr<std::string> ProposalClient::WriteByKey(absl::string_view key, st
   return AwaitClientCall([&](WriteDone done) { WriteByKey(key, std::move(record), options, std::move(done)); });
 }
 
-void ProposalClient::Write(std::string /*record*/, const WriteOptions& /*options*/, WriteDone done) {
-  if (done) service::CallBack(done, absl::UnimplementedError("this subclass of ProposalClient lacks Write"));
+absl::StatusOr<WriteResults> ProposalClient::WriteAll(std::vector<std::string> records, const WriteOptions& options) {
+  return AwaitClientCall<WriteResults>(
+      [&](WriteAllDone done) { WriteAll(std::move(records), options, std::move(done)); });
 }
 
-void ProposalClient::WriteByKey(absl::string_view /*key*/, std::string /*record*/, const WriteOptions& /*options*/,
+absl::StatusOr<WriteResults> ProposalClient::WriteAllByKey(absl::string_view key, std::vector<std::string> records,
+                                                           const WriteOptions& options) {
+  return AwaitClientCall<WriteResults>(
+      [&](WriteAllDone done) { WriteAllByKey(key, std::move(records), options, std::move(done)); });
+}
+
+void ProposalClient::Write(std::string record, const WriteOptions& options, WriteDone done) {
+  WriteRecords(std::nullopt, service::OneRecord(std::move(record)), options,
+               service::HeedingRefusal(service::WithOneResult(std::move(done))));
+}
+
+void ProposalClient::WriteByKey(absl::string_view key, std::string record, const WriteOptions& options,
                                 WriteDone done) {
-  if (done) service::CallBack(done, service::KeyWithoutTopic());
+  WriteRecords(key, service::OneRecord(std::move(record)), options,
+               service::HeedingRefusal(service::WithOneResult(std::move(done))));
+}
+
+void ProposalClient::WriteAll(std::vector<std::string> records, const WriteOptions& options, WriteAllDone done) {
+  auto end = service::HeedingRefusal(service::WithEachResult(records.size(), std::move(done)));
+  WriteRecords(std::nullopt, std::move(records), options, std::move(end));
+}
+
+void ProposalClient::WriteAllByKey(absl::string_view key, std::vector<std::string> records, const WriteOptions& options,
+                                   WriteAllDone done) {
+  auto end = service::HeedingRefusal(service::WithEachResult(records.size(), std::move(done)));
+  WriteRecords(key, std::move(records), options, std::move(end));
 }
 
 void ProposalClient::ReadByKey(absl::string_view /*key*/, absl::string_view /*query*/, absl::Duration /*timeout*/,

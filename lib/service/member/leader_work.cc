@@ -10,6 +10,7 @@
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/host_handle.h"
@@ -147,20 +148,14 @@ class LeaderWork::Context final : public LeaderContext {
   }
 
   absl::StatusOr<std::string> Write(std::string record, WriteOptions options) override {
-    if (options.expected_epoch.value_or(epoch_) != epoch_) {
-      return MakeError(Reason::kEpochMismatch, Outcome::kNotApplied,
-                       absl::StrCat("the write expects epoch ", options.expected_epoch->value(),
-                                    ", but this is the leadership in epoch ", epoch_.value()));
-    }
-    options.expected_epoch = epoch_;
-    const auto call = std::make_shared<Call<absl::StatusOr<std::string>>>();
-    const absl::Status begun =
-        Begin([&](QuorumNode& node) { BeginWrite(node, std::move(record), options, CallbackOf(call)); });
-    if (!begun.ok()) return begun;
-    const MutexLock lock(state_.mutex);
-    state_.Await(PatienceFor(options.timeout), [&] { return call->result.has_value() || HasEnded(); });
-    if (call->result.has_value()) return *std::move(call->result);
-    return HasEnded() ? Ended(Outcome::kUnknown) : WriteIsLate();
+    return AwaitWrite<std::string>(
+        options, [&](QuorumNode& node, WriteDone done) { node.Write(std::move(record), options, std::move(done)); });
+  }
+
+  absl::StatusOr<WriteResults> WriteAll(std::vector<std::string> records, WriteOptions options) override {
+    return AwaitWrite<WriteResults>(options, [&](QuorumNode& node, WriteAllDone done) {
+      node.WriteAll(std::move(records), options, std::move(done));
+    });
   }
 
  private:
@@ -170,6 +165,24 @@ class LeaderWork::Context final : public LeaderContext {
     std::optional<Result> result;
     bool is_claimed = false;  // a read has begun, or its caller has left
   };
+
+  // Binds `options` to this epoch before `write` uses them.
+  template <typename Result, typename Function>
+  absl::StatusOr<Result> AwaitWrite(WriteOptions& options, Function write) {
+    if (options.expected_epoch.value_or(epoch_) != epoch_) {
+      return MakeError(Reason::kEpochMismatch, Outcome::kNotApplied,
+                       absl::StrCat("the write expects epoch ", options.expected_epoch->value(),
+                                    ", but this is the leadership in epoch ", epoch_.value()));
+    }
+    options.expected_epoch = epoch_;
+    const auto call = std::make_shared<Call<absl::StatusOr<Result>>>();
+    const absl::Status begun = Begin([&](QuorumNode& node) { write(node, CallbackOf(call)); });
+    if (!begun.ok()) return begun;
+    const MutexLock lock(state_.mutex);
+    state_.Await(PatienceFor(options.timeout), [&] { return call->result.has_value() || HasEnded(); });
+    if (call->result.has_value()) return *std::move(call->result);
+    return HasEnded() ? Ended(Outcome::kUnknown) : WriteIsLate();
+  }
 
   class Registration final : public EndCallback {
    public:

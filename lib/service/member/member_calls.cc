@@ -1,4 +1,4 @@
-// The calls of a QuorumMember that work on any member. Its QuorumNode does the work.
+// The calls that work on any member or group: Write, WriteAll, Read, and those that wait for one of the node's.
 #include "service/member/member_calls.h"
 
 #include <algorithm>
@@ -36,16 +36,6 @@ absl::Status service::WriteIsLate() {
                    "the write's deadline passed while this member's state machine, or a callback, held its thread");
 }
 
-void service::BeginWrite(QuorumNode& node, std::string record, const WriteOptions& options, WriteDone done) {
-  Proposal proposal{.expected_epoch = options.expected_epoch,
-                    .timeout = options.timeout,
-                    .host_version = options.host_version,
-                    .id = options.id,
-                    .frees_space = options.frees_space};
-  proposal.records.push_back(std::move(record));
-  node.Write(std::move(proposal), WithOneResult(std::move(done)));
-}
-
 void service::BeginRead(QuorumNode& node, absl::AnyInvocable<void()> read, absl::Duration timeout,
                         absl::AnyInvocable<bool()> is_awaited, absl::AnyInvocable<void(absl::Status) &&> done) {
   auto ask = [read = std::move(read)]() mutable {
@@ -59,6 +49,15 @@ void service::BeginRead(QuorumNode& node, absl::AnyInvocable<void()> read, absl:
 }
 
 namespace {
+
+Proposal ProposalOf(std::vector<std::string> records, const WriteOptions& options) {
+  return {.records = std::move(records),
+          .expected_epoch = options.expected_epoch,
+          .timeout = options.timeout,
+          .host_version = options.host_version,
+          .id = options.id,
+          .frees_space = options.frees_space};
+}
 
 template <typename Result, typename Call>
 Result AwaitOutsideCallback(const QuorumNode& node, Call call) {
@@ -87,13 +86,48 @@ absl::Status AwaitRead(QuorumNode& node, absl::AnyInvocable<void()> read, absl::
 
 }  // namespace
 
-absl::StatusOr<std::string> QuorumMember::Write(std::string record, const WriteOptions& options) {
+absl::StatusOr<std::string> QuorumNode::Write(std::string record, const WriteOptions& options) {
   return AwaitWrite<absl::StatusOr<std::string>>(
-      *node(), options.timeout, [&](auto done) { Write(std::move(record), options, std::move(done)); });
+      *this, options.timeout, [&](auto done) { Write(std::move(record), options, std::move(done)); });
+}
+
+void QuorumNode::Write(std::string record, const WriteOptions& options, WriteDone done) {
+  Write(ProposalOf(service::OneRecord(std::move(record)), options), service::WithOneResult(std::move(done)));
+}
+
+absl::StatusOr<WriteResults> QuorumNode::WriteAll(std::vector<std::string> records, const WriteOptions& options) {
+  return AwaitWrite<absl::StatusOr<WriteResults>>(
+      *this, options.timeout, [&](auto done) { WriteAll(std::move(records), options, std::move(done)); });
+}
+
+void QuorumNode::WriteAll(std::vector<std::string> records, const WriteOptions& options, WriteAllDone done) {
+  auto end = service::WithEachResult(records.size(), std::move(done));
+  Write(ProposalOf(std::move(records), options), std::move(end));
+}
+
+void QuorumNode::RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout,
+                         absl::AnyInvocable<void(absl::Status) &&> done) {
+  service::BeginRead(*this, std::move(read), timeout, nullptr, std::move(done));
+}
+
+absl::Status QuorumNode::RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout) {
+  return AwaitRead(*this, std::move(read), timeout);
+}
+
+absl::StatusOr<std::string> QuorumMember::Write(std::string record, const WriteOptions& options) {
+  return node()->Write(std::move(record), options);
 }
 
 void QuorumMember::Write(std::string record, const WriteOptions& options, WriteDone done) {
-  service::BeginWrite(*node(), std::move(record), options, std::move(done));
+  node()->Write(std::move(record), options, std::move(done));
+}
+
+absl::StatusOr<WriteResults> QuorumMember::WriteAll(std::vector<std::string> records, const WriteOptions& options) {
+  return node()->WriteAll(std::move(records), options);
+}
+
+void QuorumMember::WriteAll(std::vector<std::string> records, const WriteOptions& options, WriteAllDone done) {
+  node()->WriteAll(std::move(records), options, std::move(done));
 }
 
 absl::StatusOr<std::string> QuorumMember::Write(std::string record, absl::Duration timeout) {
@@ -111,15 +145,6 @@ absl::StatusOr<SessionId> QuorumMember::OpenSession(absl::Duration timeout) {
 
 void QuorumMember::OpenSession(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<SessionId>) &&> done) {
   node()->Write({.timeout = timeout, .id = ProposalId()}, quorum::WithSessionId(std::move(done)));
-}
-
-void QuorumMember::RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout,
-                           absl::AnyInvocable<void(absl::Status) &&> done) {
-  service::BeginRead(*node(), std::move(read), timeout, nullptr, std::move(done));
-}
-
-absl::Status QuorumMember::RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout) {
-  return AwaitRead(*node(), std::move(read), timeout);
 }
 
 absl::Status QuorumMember::SetMembers(absl::string_view members, VoterChangeOptions options) {

@@ -1,18 +1,15 @@
 // File: service/member/member_calls.h
 //
-// What the blocking calls of a QuorumMember and of a LeaderContext share.
+// What the blocking calls of a QuorumNode and of a LeaderContext share.
 //
 // Any thread may call the functions.
 #ifndef QUORATE_SERVICE_MEMBER_MEMBER_CALLS_H_
 #define QUORATE_SERVICE_MEMBER_MEMBER_CALLS_H_
 
-#include <string>
-
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "quorate/quorum_node.h"
-#include "quorate/write_options.h"
 
 namespace quorate::service {
 
@@ -22,7 +19,6 @@ absl::Duration PatienceFor(absl::Duration timeout);
 // The error of a write that has no result by then.
 absl::Status WriteIsLate();
 
-void BeginWrite(QuorumNode& node, std::string record, const WriteOptions& options, WriteDone done);
 // `is_awaited` is as in StateQuery.
 void BeginRead(QuorumNode& node, absl::AnyInvocable<void()> read, absl::Duration timeout,
                absl::AnyInvocable<bool()> is_awaited, absl::AnyInvocable<void(absl::Status) &&> done);

@@ -123,6 +123,21 @@ TEST_CASE_METHOD(Counters, "A client survives the exceptions of its callbacks", 
   CHECK(Soon([&] { return succeeded == 4; }));
 }
 
+TEST_CASE_METHOD(Counters, "Several records of one key are written together", "[keyed_calls]") {
+  ClusterMember& member = Open(Options(1, 1));
+  RequireOk(member.WaitUntilReady(kPatience));
+  const auto client = ProposalClient::Create({.servers = {controller}, .topic = "counts"}).value();
+  const WriteResults first = member.WriteAll("counts", "key", {"a", "refuse", "a"}, {kPatience}).value();
+  REQUIRE(first.size() == 3);
+  CHECK(Shown(first[0]) == "1");
+  CHECK(absl::IsUnavailable(first[1].status()));
+  CHECK(Shown(first[2]) == "2");
+  CHECK(client->WriteAllByKey("key", {"a", "a"}, {kPatience}).value() == WriteResults{"3", "4"});
+  CHECK(absl::IsUnavailable(client->WriteAllByKey("key", {"refuse"}, {kPatience}).value().at(0).status()));
+  CHECK(ReasonOf(member.WriteAll("counts", "key", {}).status()) == Reason::kInvalidArgument);
+  CHECK(ReasonOf(client->WriteAll({"a"}).status()) == Reason::kInvalidArgument);
+}
+
 TEST_CASE_METHOD(Counters, "Calls by key apply once through a crash, and need no controller", "[keyed_calls]") {
   Open(Options(1));
   for (const int id : {2, 3, 4}) Open(Options(id, 3));
