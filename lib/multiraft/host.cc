@@ -13,7 +13,7 @@
 #include "base/send_scope.h"
 #include "base/voter_check.h"
 #include "quorate/status.h"
-#include "quorum/admin/versions/level_floor.h"
+#include "quorum/context/level_floor.h"
 #include "quorum/engine.h"
 #include "quorum/guarded.h"
 #include "service/member/safe_start.h"
@@ -285,8 +285,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> Host::OpenGroup(QuorumOptions option
                            .disk_state_machine = dependencies.disk_state_machine,
                            .checkpoint_directory = std::move(dependencies.checkpoint_directory),
                            .files = options_.storage.files};
-  absl::StatusOr<std::unique_ptr<QuorumNode>> node =
-      quorum::CreateNode(std::move(options), std::move(parts), port.get());
+  absl::StatusOr<std::unique_ptr<QuorumNode>> node = quorum::CreateNode(std::move(options), std::move(parts), *port);
   if (!node.ok()) return node;
   if (absl::Status started = (*node)->Start(); !started.ok()) return started;
   return node;

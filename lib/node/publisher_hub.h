@@ -35,7 +35,7 @@
 #include "quorate/metadata.h"
 #include "quorate/state_machine.h"
 #include "quorate/system.h"
-#include "quorum/state/apply/application_code.h"
+#include "quorum/state/application_code.h"
 #include "quorum/watchers.h"
 
 namespace quorate::node {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -9,33 +10,62 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
+#include "base/prefetch.h"
 #include "base/threads.h"
 #include "quorum/admin/health/description.h"
 #include "quorum/admin/health/observed_problems.h"
 #include "quorum/admin/membership/own_endpoints.h"
 #include "quorum/admin/recovery/new_quorum.h"
+#include "quorum/admin/versions/voter_programs.h"
 #include "quorum/context/engine_context.h"
 #include "quorum/guarded.h"
 #include "quorum/log/directory_watch.h"
-#include "quorum/log/repair/covered_damage.h"
 #include "quorum/recover.h"
 #include "quorum/state/apply/commit_feed.h"
+#include "quorum/state/repair/covered_damage.h"
 #include "raft/observer.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
 
-Engine::Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSink* sink)
+Engine::Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSink* sink, Tenancy& tenancy)
     : context_(
-          std::move(options), std::move(dependencies), sink, [this] { Flush(); },
+          std::move(options), std::move(dependencies), tenancy, sink, [this] { Flush(); },
           [this](absl::Status cause) { Halt(std::move(cause)); }),
       snapshot_schedule_(context_.options.snapshots, Now()) {
-  any_member_.roll_call().AnswerWith([this] { return Describe().problems; });
+  roll_call_.AnswerWith([this] { return Describe().problems; });
   context_.heal = [this](Offset from) { return healer_.ReadFailed(from); };
   if (context_.snapshots == nullptr) {
     snapshot_schedule_.Disable(
         MakeError(Reason::kRefused, Outcome::kNotApplied, "this node has no store for snapshots, so it takes none"));
   }
+  if (tenancy.sharing().threads) {
+    // Other groups have used the thread since this one's last turn, so its state has left the CPU's caches.
+    context_.strand.PrepareRunnersWith([this] {
+      if (context_.core != nullptr) context_.core->Prefetch();
+      PrefetchWhole(this);
+    });
+  }
+  tenancy.Attach(this);
+}
+
+DiskWatch::Cleanup Engine::MakeDiskCleanup() {
+  if (context_.snapshots == nullptr) return {};
+  return {[this] { snapshot_driver_.MakeRoom(); },
+          [this](const absl::Status& why) { context_.sink->RevokeViews(why); }};
+}
+
+void Engine::EnableMemberCalls(WriteTaker taker) {
+  takes_member_calls_ = true;
+  programs_ = std::make_unique<VoterPrograms>(context_, peers_, side_, calls_, feed_);
+  calls_.StampWith(&clocks_);
+  write_path_.Enable(std::move(taker));
+  wanted_voters_.Listen(call_server_);
+  lag_.Listen();
+  clocks_.Listen();
+  programs_->Listen();
+  caller_.Listen();
+  comparisons_.Listen();
 }
 
 Engine::~Engine() {
@@ -51,7 +81,7 @@ raft::EngineConfig Engine::MakeCoreConfig() {
   // In two statements: which argument of a call comes first is up to the compiler, and runs must not be.
   const uint64_t incarnation_high = context_.dependencies.random->Next();
   config.incarnation = IncarnationId(Uuid(incarnation_high, context_.dependencies.random->Next()));
-  if (link_.identity().has_value()) config.incarnation = link_.identity()->incarnation;  // a repair came first
+  if (sender_.identity().has_value()) config.incarnation = sender_.identity()->incarnation;  // a repair came first
   config.may_vote = context_.options.may_vote;
   config.priority = PriorityInForce();
   config.advertised_endpoints = context_.options.advertised_endpoints;
@@ -69,10 +99,9 @@ raft::EngineConfig Engine::MakeCoreConfig() {
   config.state_epoch = context_.starting_state.position.epoch;
   config.backup = context_.starting_state.backup;
   config.has_surviving_state = context_.starting_state.position.end > Offset(0);
-  config.links_are_monitored = context_.tenancy != nullptr;
-  config.is_saturated = [this] { return calls_.admission().is_overloaded() && any_member_.lag().IsSaturated(); };
-  config.has_spare_time = [this](const ReplicaKey& voter) { return any_member_.lag().HasSpareTime(voter); };
-  if (context_.tenancy != nullptr) ConfigureForHost(context_.tenancy, &config);
+  config.is_saturated = [this] { return calls_.admission().is_overloaded() && lag_.IsSaturated(); };
+  config.has_spare_time = [this](const ReplicaKey& voter) { return lag_.HasSpareTime(voter); };
+  context_.tenancy.Configure(&config);
   return config;
 }
 
@@ -245,9 +274,10 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   context_.damage.clear();
   scrubber_.Schedule();
   disk_watch_.Start();
-  WatchDirectory(context_);
+  if (context_.snapshots != nullptr)
+    WatchDirectory(context_, [this](Task task) { context_.snapshots->Post(std::move(task)); });
   if (started.ok()) context_.core->Start(Now());
-  any_member_.CoreStarted();
+  early_.Release();
   return started;
 }
 
@@ -262,31 +292,33 @@ void Engine::Propose(Proposal proposal, ProposalDone done) {
 }
 
 void Engine::Write(CalledWrite&& write) {
-  if (!any_member_.inbox().Put(std::move(write))) return;
+  if (!write_path_.inbox().Put(std::move(write))) return;
   context_.strand.Enter([this] {
-    any_member_.TakeWrites();
+    write_path_.TakeWrites();
     SkipFlushIfOnlyQueued();
   });
 }
 
 // The event that the queue waits for brings its own flush. A host must hear of each call, because it counts the memory.
 void Engine::SkipFlushIfOnlyQueued() {
-  if (context_.tenancy != nullptr || !context_.runs() || any_member_.IsWriteDue()) return;
-  if (calls_.proposals().has_queued() ? !calls_.AwaitsLog() : !any_member_.has_writes()) return;
-  if (timer_armed_for_ <= std::min(calls_.NextDeadline(), any_member_.NextDeadline()) && !HaltIfBroken())
+  if (context_.tenancy.sharing().memory || !context_.runs() || write_path_.IsWriteDue()) return;
+  if (calls_.proposals().has_queued() ? !calls_.AwaitsLog() : !write_path_.has_writes()) return;
+  if (timer_armed_for_ <= std::min(calls_.NextDeadline(), WritesDeadline()) && !HaltIfBroken())
     context_.strand.SkipFlush();
 }
 
 // Likewise, the writes that would only wait for that event stay in the inbox. The timer takes them at the latest.
 void Engine::LetWritesWait() {
-  const bool may_wait = context_.tenancy == nullptr && !context_.stopping && any_member_.WouldWritesWait();
-  if (any_member_.inbox().PromiseTake(may_wait ? timer_armed_for_ : Instant::Infinite()))
-    context_.strand.Run([this] { any_member_.TakeWrites(); });
+  const bool may_wait = !context_.tenancy.sharing().memory && !context_.stopping && write_path_.WouldWritesWait();
+  if (write_path_.inbox().PromiseTake(may_wait ? timer_armed_for_ : Instant::Infinite()))
+    context_.strand.Run([this] { write_path_.TakeWrites(); });
 }
 
 void Engine::ReadBarrier(absl::Duration timeout, ReadDone done) {
-  context_.strand.Run(
-      [this, timeout, done = std::move(done)]() mutable { any_member_.ReadBarrier(timeout, std::move(done)); });
+  context_.strand.Run([this, timeout, done = std::move(done)]() mutable {
+    if (!takes_member_calls_ || !early_.MustWait()) return calls_.ReadBarrier(timeout, std::move(done));
+    early_.HoldAndRepeat(timeout, std::move(done), std::bind_front(&Calls::ReadBarrier, &calls_));
+  });
 }
 
 void Engine::ChangeVoters(VoterChange change, VoterChangeOptions options, CallDone done) {
@@ -392,9 +424,8 @@ QuorumDescription Engine::Describe() {
     out.priority = priority_;
     out.level = level_gate_.level();
     const bool is_state_outside_log = out.leader != kNoNode && snapshot_driver_.IsStateOutsideLog();
-    out.problems =
-        context_.problems.List(ObserveProblems({context_, out, peers_, health_, catch_up_, any_member_.roll_call(),
-                                                any_member_.lag(), snapshot_schedule_, is_state_outside_log}));
+    out.problems = context_.problems.List(ObserveProblems(
+        {context_, out, peers_, catch_up_, roll_call_, lag_, snapshot_schedule_, is_state_outside_log}));
     out.not_ready = WhatBlocks(out.problems, Blocks::kReadiness);
   });
   return out;
@@ -402,7 +433,7 @@ QuorumDescription Engine::Describe() {
 
 RollResult Engine::CallRoll() {
   RollResult result;
-  context_.strand.RunAndWait([&] { result = any_member_.roll_call().Call(); });
+  context_.strand.RunAndWait([&] { result = roll_call_.Call(); });
   return result;
 }
 
@@ -420,13 +451,13 @@ Executor::TimerId Engine::ScheduleOnStrand(Instant when, Task task) {
 void Engine::Flush() {
   HaltIfBroken();
   if (context_.core == nullptr) return;
-  if (context_.tenancy != nullptr && context_.core->asleep()) context_.core->Tick(Now());  // its time stands still
+  if (context_.core->asleep()) context_.core->Tick(Now());  // its time stands still
   do {
     if (context_.stopped) return;
-    any_member_.TakeWrites();
+    write_path_.TakeWrites();
     calls_.NoteProgress();
-    if (feed_.apply_stalled()) feed_.WatchApply();            // the timer finds the beginning of a stall
-    if (any_member_.IsWriteDue()) any_member_.AfterEvents();  // so that the writes join this batch
+    if (feed_.apply_stalled()) feed_.WatchApply();  // the timer finds the beginning of a stall
+    if (write_path_.IsWriteDue()) StepWrites();     // so that the writes join this batch
     calls_.AskForReads();
     do {
       PerformEffects(TakeEffects());
@@ -435,17 +466,17 @@ void Engine::Flush() {
     level_gate_.AfterEvents();
     healer_.AfterEvents();
     calls_.ExpireCalls();
-    feed_.FeedSink(/*is_awaited=*/any_member_.has_writes());
+    feed_.FeedSink(/*is_awaited=*/write_path_.has_writes() || !calls_.reads().NextDeadline().is_infinite());
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
-    calls_.admission().AfterEvents(feed_.reached(), any_member_.lag().pay_down(), any_member_.lag().recent_cost());
+    calls_.admission().AfterEvents(feed_.reached(), lag_.pay_down(), lag_.recent_cost());
     UpdateLeadership();
     catch_up_.AfterEvents();
-    any_member_.lag().AfterEvents(catch_up_);
-    any_member_.routine_comparisons().AfterEvents(catch_up_.is_done());
+    lag_.AfterEvents(catch_up_);
+    routine_comparisons_.AfterEvents(catch_up_.is_done());
     health_.AfterEvents();
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());
-    any_member_.AfterEvents();
+    StepWrites();
     snapshot_driver_.AdvanceSnapshots();
     disk_watch_.AfterEvents();
     AdvanceShutdown();
@@ -454,14 +485,19 @@ void Engine::Flush() {
   HaltIfBroken();
   if (!context_.stopped) ArmTimer();
   LetWritesWait();
-  if (context_.tenancy != nullptr) ReportToHost();
+  if (context_.tenancy.sharing().memory) ReportToHost();
+}
+
+void Engine::StepWrites() {
+  if (programs_ != nullptr) programs_->AfterEvents();
+  record_timer_.AfterEvents();
+  write_path_.AfterEvents();
 }
 
 void Engine::ReportToHost() {
   raft::EngineCore& core = *context_.core;
   // The page cache serves followers that lag. So the tail keeps only what the state machine still needs.
-  const size_t tail =
-      core.TrimTail(context_.tenancy->is_short_of_memory() ? core.high_watermark() : feed_.handed_out());
+  const size_t tail = core.TrimTail(context_.tenancy.is_short_of_memory() ? core.high_watermark() : feed_.handed_out());
   Tenancy::Report report{.leads = core.role() == ReplicaRole::kLeader,
                          .asleep = core.asleep(),
                          .bytes = tail + calls_.proposals().queued_bytes() + feed_.bytes_in_flight(),
@@ -469,15 +505,15 @@ void Engine::ReportToHost() {
   report.seeks_leader = core.leader().id == kNoNode;
   report.commits = report.leads && core.high_watermark() < core.log_end().end;
   report.applies = feed_.applied_end() < core.high_watermark();
-  if (report.commits) core.DelayCommitNotices(context_.tenancy->is_crowded());
-  if (!report.leads) report.bytes += any_member_.write_bytes();  // a leader counts them as proposals
+  if (report.commits) core.DelayCommitNotices(context_.tenancy.is_crowded());
+  if (!report.leads) report.bytes += write_path_.write_bytes();  // a leader counts them as proposals
   if (!core.is_voter() && core.committed_voters() == nullptr) {
     const ReplicaKey& self = context_.options.self;
     report.removed = raft::VoterSet(core.VotersAsOf(core.log_end().end)).WasRemoved(self);
     report.displaced = report.removed &&
                        std::ranges::any_of(core.voters(), [&](const Voter& voter) { return voter.key.id == self.id; });
   }
-  context_.tenancy->Update(report);
+  context_.tenancy.Update(report);
 }
 
 bool Engine::HaltIfBroken() {
@@ -532,7 +568,7 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   if (effects.history_changed && context_.fault.ok()) {
     const raft::HistoryStatus history = context_.core->history();
     health_.LogHistory(history);
-    any_member_.SetHistory(history.id);
+    side_.SetHistory(history.id);
     context_.sink->HistoryChanged(history);
   }
   if (effects.halt.has_value()) Halt(*std::move(effects.halt));
@@ -574,9 +610,9 @@ void Engine::UpdateLeadership() {
 
 void Engine::ArmTimer() {
   Instant next = context_.core->NextDeadline();
-  if (context_.tenancy != nullptr && next < timer_armed_for_) next = context_.tenancy->Stretch(Now(), next);
+  if (next < timer_armed_for_) next = context_.tenancy.Stretch(Now(), next);
   next = std::min({next, calls_.NextDeadline(), snapshot_schedule_.NextDeadline(snapshot_driver_.MayBegin()),
-                   feed_.NextDeadline(), any_member_.NextDeadline()});
+                   feed_.NextDeadline(), WritesDeadline()});
   if (context_.stopping && !context_.stopped) next = std::min(next, resigned_ ? shutdown_deadline_ : drain_deadline_);
   // An armed timer that is early enough stays: it costs one needless look, re-arming costs a lock each event.
   if (next.is_infinite() || timer_armed_for_ <= next) return;
@@ -594,23 +630,32 @@ void Engine::OnTimer() {
   feed_.WatchApply();
   peers_.AgreeOnHostVersion();
   calls_.OnTime(now);
-  any_member_.OnTime(now);
+  if (takes_member_calls_ && context_.fault.ok()) {
+    clocks_.OnTime(now);
+    wanted_voters_.OnTime(now);
+  }
   snapshot_schedule_.Expire(now);
 }
 
 // ---- The end ---------------------------------------------------------------------------------------
+
+void Engine::FailAll(const absl::Status& refusal, absl::string_view why) {
+  calls_.FailCalls(refusal, why);
+  early_.Release();  // each is refused as a new call would be
+  routine_comparisons_.FailAll(refusal);
+  write_path_.FailAll(refusal);
+  comparisons_.FailAll(refusal);
+  snapshot_schedule_.FailAll(refusal);
+  context_.turns.EndAll();
+  snapshot_driver_.EndShortening();
+}
 
 void Engine::Halt(absl::Status cause) {
   if (!context_.fault.ok() || context_.stopped) return;
   context_.fault = std::move(cause);
   if (context_.core != nullptr) context_.core->Halt(context_.fault);
   context_.Log(LogLevel::kError, "quorum", absl::StrCat("event=halt cause=\"", context_.fault.message(), "\""));
-  const absl::Status refusal = calls_.Refusal();
-  calls_.FailCalls(refusal, "this node stopped itself");
-  any_member_.FailAll(refusal);
-  snapshot_schedule_.FailAll(refusal);
-  context_.turns.EndAll();
-  snapshot_driver_.EndShortening();
+  FailAll(calls_.Refusal(), "this node stopped itself");
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
   if (context_.checkpoints != nullptr) context_.checkpoints->CancelWrite();
   context_.sink->Halted(context_.fault);
@@ -640,7 +685,7 @@ void Engine::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl
     shutdown_deadline_ = std::min(shutdown_deadline_, now + deadline);
     drain_deadline_ = std::min(drain_deadline_, now + deadline / 2);
     if (context_.stopping) return;
-    any_member_.SendWaitingWrites();
+    write_path_.SendWaitingWrites();
     context_.stopping = true;
     context_.sink->Stopping();
     if (context_.core == nullptr) {  // never started: nothing to hand over
@@ -655,7 +700,7 @@ void Engine::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl
 void Engine::AdvanceShutdown() {
   if (!context_.stopping || context_.stopped) return;
   const Instant now = Now();
-  const bool is_drained = calls_.proposals().empty() && !any_member_.has_writes();
+  const bool is_drained = calls_.proposals().empty() && !write_path_.has_writes();
   if (!resigned_ && (is_drained || now >= drain_deadline_ || !context_.fault.ok())) {
     resigned_ = true;
     if (context_.fault.ok()) context_.core->Resign(now, /*shutting_down=*/true);
@@ -672,11 +717,7 @@ void Engine::AdvanceShutdown() {
 void Engine::FinishShutdown(const absl::Status& result) {
   context_.stopped = true;
   const absl::Status refusal = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was shut down");
-  calls_.FailCalls(refusal, "this node was shut down");
-  any_member_.FailAll(refusal);
-  snapshot_schedule_.FailAll(refusal);
-  context_.turns.EndAll();
-  snapshot_driver_.EndShortening();
+  FailAll(refusal, "this node was shut down");
   if (leadership_.is_self) context_.sink->LeadershipChanged(leadership_ = {.epoch = leadership_.epoch});
   if (context_.snapshots != nullptr) {
     context_.snapshots->CancelWrite();

@@ -16,6 +16,7 @@
 #ifndef QUORATE_QUORUM_ENGINE_H_
 #define QUORATE_QUORUM_ENGINE_H_
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
 #include <mutex>
@@ -28,37 +29,45 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "base/prefetch.h"
 #include "quorate/quorum_node.h"
+#include "quorum/admin/comparison/comparisons.h"
+#include "quorum/admin/comparison/routine_comparisons.h"
 #include "quorum/admin/comparison/soundness.h"
 #include "quorum/admin/health/health.h"
-#include "quorum/admin/health/lead_bars.h"
 #include "quorum/admin/membership/member_survey.h"
-#include "quorum/admin/versions/level_gate.h"
-#include "quorum/context/engine_context.h"
+#include "quorum/admin/membership/roll_call.h"
+#include "quorum/admin/membership/wanted_voters.h"
+#include "quorum/context/leader_eligibility.h"
+#include "quorum/context/level_gate.h"
+#include "quorum/context/no_leader_text.h"
+#include "quorum/context/peer_links.h"
+#include "quorum/flow/lag.h"
 #include "quorum/log/disk_watch.h"
 #include "quorum/log/log_driver.h"
-#include "quorum/log/repair/log_healer.h"
-#include "quorum/log/repair/repair_link.h"
-#include "quorum/log/repair/scrubber.h"
-#include "quorum/log/repair/start_repair.h"
-#include "quorum/peer_links.h"
+#include "quorum/log/repair_link.h"
 #include "quorum/recover.h"
 #include "quorum/snapshot_schedule.h"
 #include "quorum/state/apply/catch_up.h"
 #include "quorum/state/apply/commit_feed.h"
 #include "quorum/state/apply/read_watch.h"
-#include "quorum/state/snapshots/snapshot_driver.h"
-#include "quorum/writes/any_member.h"
+#include "quorum/state/compaction/snapshot_driver.h"
+#include "quorum/state/repair/log_healer.h"
+#include "quorum/state/repair/scrubber.h"
+#include "quorum/state/repair/start_repair.h"
+#include "quorum/state/state_context.h"
 #include "quorum/writes/calls.h"
+#include "quorum/writes/record_timer.h"
+#include "quorum/writes/write_path.h"
 
 namespace quorate::quorum {
+
+class VoterPrograms;
 
 class Engine final {
  public:
   // Pointers in `dependencies` are non-null by now (QuorumNode::Create fills in the defaults);
-  // dependencies.state_machine is not called. `sink` outlives the engine.
-  Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSink* sink);
+  // dependencies.state_machine is not called. `sink` and `tenancy` outlive the engine.
+  Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSink* sink, Tenancy& tenancy = LoneTenancy());
   ~Engine();
 
   // Recovers log and election state (blocks), then joins the quorum. Once. [any]
@@ -75,14 +84,14 @@ class Engine final {
   void RunOnStrand(Task task) { context_.strand.Run(std::move(task)); }
   void RunOnStrandAndWait(absl::AnyInvocable<void()> task) { context_.strand.RunAndWait(std::move(task)); }
   void Propose(Proposal proposal, ProposalDone done);
-  // The write ends at the taker that AnyMember::Enable has set.
+  // The write ends at the taker of EnableMemberCalls.
   void Write(CalledWrite&& write);
   void ReadBarrier(absl::Duration timeout, ReadDone done);
   void ChangeVoters(VoterChange change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
   absl::Status SetPriority(int priority);
   void SetFlaw(StateFlaw flaw);
-  void SetLeadBar(LeadBar bar, bool holds) { bars_.Set(bar, holds); }
+  void SetIneligible(Ineligibility reason, bool holds) { eligibility_.Set(reason, holds); }
   ReadWatch& read_watch() { return read_watch_; }
   void SurveyMembers() {
     context_.strand.Run([this] { survey_.Enable(); });
@@ -100,16 +109,19 @@ class Engine final {
   ProblemList& problems() { return context_.problems; }
   RollResult CallRoll();
   void AskForClocks() {
-    context_.RunUnlessStopped([this] { any_member_.roll_call().AskForClocks(); });
+    context_.RunUnlessStopped([this] { roll_call_.AskForClocks(); });
   }
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
-  AnyMember& any_member() { return any_member_; }
-  [[nodiscard]] Tenancy* tenancy() const { return context_.tenancy; }   // any thread
+  [[nodiscard]] Tenancy& tenancy() const { return context_.tenancy; }   // any thread
   void NoteWork(int64_t nanos) { calls_.admission().NoteWork(nanos); }  // from the apply thread
   // Before Start: as SnapshotSchedule::ScaleWithState.
   void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }
+
+  // Before Start: this member takes writes, SetVoters and comparisons whatever its role, and answers its peers' side
+  // messages for them. Without this call, as in a Node, it answers only roll calls.
+  void EnableMemberCalls(WriteTaker taker);
 
   // Before Start: the quorum exists, so an empty replica must not found one.
   void HearOfHistory() { has_heard_of_history_ = true; }
@@ -124,17 +136,6 @@ class Engine final {
   void SpareWakeUps() { feed_.SpareWakeUps(); }
 
   // ---- For a QuorumHost [any] ------------------------------------------------------------------------
-  // Before Start. `tenancy` outlives the engine.
-  void MoveInto(Tenancy* tenancy) {
-    context_.tenancy = tenancy;
-    SetOwner(tenancy->owner());
-    context_.snapshots->ShareDisk(&tenancy->resources());
-    context_.strand.PrepareRunnersWith([this] {
-      if (context_.core != nullptr) context_.core->Prefetch();
-      PrefetchWhole(this);
-    });
-    tenancy->Attach(this);
-  }
   // A drained node has priority 0, whatever the application has set.
   void SetDrained(bool drained);
   void StepDown();  // at once, if it leads
@@ -150,6 +151,12 @@ class Engine final {
   bool ShortenLog(std::shared_ptr<void> until_done, bool is_urgent);
 
   // ---- On the strand ---------------------------------------------------------------------------------
+  Lag& lag() { return lag_; }
+  RecordTimer& record_timer() { return record_timer_; }
+  WantedVoters& wanted_voters() { return wanted_voters_; }
+  Comparisons& comparisons() { return comparisons_; }
+  RoutineComparisons& routine_comparisons() { return routine_comparisons_; }
+  VoterPrograms& programs() { return *programs_; }  // after EnableMemberCalls
   [[nodiscard]] Instant Now() const { return context_.Now(); }
   [[nodiscard]] const Leadership& leadership() const { return leadership_; }
   // Leads, and its own first record is committed and applied.
@@ -175,7 +182,7 @@ class Engine final {
   [[nodiscard]] Offset high_watermark() const;
   [[nodiscard]] LeastVersion FindLeastVersion() const { return peers_.FindLeastVersion(); }
   // Why nobody leads, in words: "no leader is known: …".
-  [[nodiscard]] std::string NoLeaderText() const { return health_.NoLeaderText(); }
+  [[nodiscard]] std::string NoLeaderText() const { return quorum::NoLeaderText(context_, peers_); }
   // Runs `task` on the strand at `when`. Cancel returns true if it will not run.
   Executor::TimerId ScheduleOnStrand(Instant when, Task task);
   // Runs `task` on the snapshot thread, where it may block: for a sink that loads and has no thread of its own. Only
@@ -199,12 +206,13 @@ class Engine final {
   absl::Status StartCore(raft::RecoveredState recovered);
   raft::EngineConfig MakeCoreConfig();
   [[nodiscard]] uint8_t PriorityInForce() const {
-    return drained_ || bars_.any_holds() || context_.is_unsound() ? kPriorityNever : priority_;
+    return drained_ || eligibility_.is_ineligible() || context_.is_unsound() ? kPriorityNever : priority_;
   }
   void RenewPriority() {
     if (context_.runs()) context_.core->SetPriority(Now(), PriorityInForce());
   }
   void AdvanceShutdown();
+  void FailAll(const absl::Status& refusal, absl::string_view why);
   void FinishShutdown(const absl::Status& result);
 
   void Flush();  // the strand's hook
@@ -213,6 +221,11 @@ class Engine final {
   [[gnu::cold]] void HaltBroken(absl::Status broken);
   raft::Effects TakeEffects();  // and shows them to the observer
   void PerformEffects(raft::Effects&& effects);
+  void StepWrites();
+  [[nodiscard]] Instant WritesDeadline() const {
+    return std::min(write_path_.NextDeadline(), record_timer_.NextDeadline());
+  }
+  DiskWatch::Cleanup MakeDiskCleanup();
   void UpdateLeadership();
   void ReportToHost();
   void SkipFlushIfOnlyQueued();
@@ -220,29 +233,44 @@ class Engine final {
   void ArmTimer();
   void OnTimer();
 
-  EngineContext context_;
+  StateContext context_;
   SnapshotSchedule snapshot_schedule_;
-  PeerLinks peers_{context_};
+  DirectSender sender_{context_.dependencies.transport.get()};
+  SideLink side_{sender_};
+  PeerLinks peers_{context_, side_};
   LevelGate level_gate_{context_, peers_};
   Health health_{context_, peers_};
   MemberSurvey survey_{context_};
-  LogDriver log_{context_};
-  Calls calls_{context_, peers_, level_gate_, health_, log_};
-  CommitFeed feed_{context_, snapshot_schedule_, calls_};
+  RollCall roll_call_{context_, peers_, side_};
+  LogDriver log_{context_, [this](LogPosition start) {
+                   if (context_.snapshots != nullptr) context_.snapshots->RemoveOlderThan(start);
+                 }};
+  Calls calls_{context_, peers_, level_gate_, log_};
+  CommitFeed feed_{context_, snapshot_schedule_, calls_.proposals(), [this] { calls_.LogReplaced(); }};
   ReadWatch read_watch_{context_, feed_};
   CatchUp catch_up_{context_, feed_};
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
-  DiskWatch disk_watch_{context_, log_, snapshot_driver_};
-  RepairLink link_{context_.dependencies.transport.get(), &peers_,
-                   [this](Message message) { OnRepairMessage(std::move(message)); }};
-  AnyMember any_member_{context_, peers_, link_, calls_, feed_};
+  DiskWatch disk_watch_{context_, log_, MakeDiskCleanup()};
+  RepairLink link_{sender_, &peers_, [this](Message message) { OnRepairMessage(std::move(message)); }};
+  Lag lag_{context_, feed_, side_};
+  EarlyCalls early_{context_};
+  VoterClocks clocks_{context_, side_, roll_call_.roll()};
+  RecordTimer record_timer_{context_, calls_, clocks_};
+  LeaderCallServer call_server_{context_, side_};
+  LeaderCaller caller_{context_, side_, calls_, call_server_};
+  WritePath write_path_{context_, early_, calls_, feed_, lag_, call_server_, caller_};
+  WantedVoters wanted_voters_{context_, early_, calls_, lag_, caller_};
+  Comparisons comparisons_{context_, side_, early_, calls_, caller_};
+  RoutineComparisons routine_comparisons_{context_, peers_, comparisons_};
+  std::unique_ptr<VoterPrograms> programs_;  // null without EnableMemberCalls
   LogHealer healer_{context_, link_, feed_, snapshot_driver_};
   Scrubber scrubber_{context_, healer_, snapshot_driver_};
   std::unique_ptr<StartRepair> start_repair_;  // null unless the stores needed copies to open
 
   uint8_t priority_ = context_.options.priority;
+  bool takes_member_calls_ = false;
   bool drained_ = false;
-  LeadBars bars_{context_, [this] { RenewPriority(); }};
+  LeaderEligibility eligibility_{context_, [this] { RenewPriority(); }};
   bool has_heard_of_history_ = false;
   bool observers_keep_data_ = false;
   Leadership leadership_;  // as last told to the sink
@@ -271,9 +299,9 @@ absl::Status ValidatePriority(int priority);
 // The real clock, entropy and threads, and no log, for what is null.
 void FillDefaults(QuorumDependencies* dependencies);
 
-// QuorumNode::Create for a group of a QuorumHost. `tenancy` may be null.
+// QuorumNode::Create, also for a group of a QuorumHost.
 absl::StatusOr<std::unique_ptr<QuorumNode>> CreateNode(QuorumOptions options, QuorumDependencies dependencies,
-                                                       Tenancy* tenancy);
+                                                       Tenancy& tenancy);
 
 }  // namespace quorate::quorum
 

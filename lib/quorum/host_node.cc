@@ -83,7 +83,7 @@ class HostNode::EndedWrites final : public Completions::Group {
   std::vector<EndedWrite> writes_;
 };
 
-HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenancy* tenancy)
+HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenancy& tenancy)
     : state_machine_(dependencies.state_machine),
       log_sink_(dependencies.log_sink),
       clock_(dependencies.clock),
@@ -92,16 +92,16 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       apply_(apply_thread_.get()),
       completions_(apply_, dependencies.executors, clock_, [this](bool lasts) { ReportReadOverload(lasts); }),
       readers_(
-          dependencies, tenancy == nullptr ? nullptr : &tenancy->resources().readers(), &abandoned_,
+          dependencies, tenancy.shared_readers(), &abandoned_,
           [this](absl::string_view what, absl::FunctionRef<void()> call) { CallHost(what, call); },
           [this]() -> ProblemList& { return engine_->problems(); },
-          [this](LeadBar bar, bool holds) { SetLeadBar(bar, holds); }),
+          [this](Ineligibility reason, bool holds) { SetIneligible(reason, holds); }),
       digests_({state_machine_, options.digest, &host_, &abandoned_, &readers_, dependencies.disk_state_machine}),
       backups_(options, dependencies),
       restore_(options.cluster_id, dependencies.snapshots.get(), dependencies.disk_state_machine != nullptr),
       soundness_(restore_.files() != nullptr ? Soundness(restore_.files(), restore_.directory())
                                              : Soundness(dependencies.files, dependencies.checkpoint_directory)),
-      probe_period_(tenancy == nullptr ? kProbePeriod : absl::Minutes(1)),
+      probe_period_(tenancy.IdlePeriod(kProbePeriod)),
       program_(options.host_version),
       database_(dependencies.disk_state_machine == nullptr
                     ? nullptr
@@ -127,17 +127,16 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
                        valid.message().substr(0, limits::kPeerTextBytesMax));
     };
   }
-  engine_ = std::make_unique<Engine>(std::move(options), std::move(dependencies), static_cast<CommitSink*>(this));
+  engine_ =
+      std::make_unique<Engine>(std::move(options), std::move(dependencies), static_cast<CommitSink*>(this), tenancy);
   engine_->level_gate().Enable();
-  engine_->any_member().Enable([this](std::vector<EndedWrite> writes) {
+  engine_->EnableMemberCalls([this](std::vector<EndedWrite> writes) {
     completions_.Post(std::make_shared<EndedWrites>(this, std::move(writes)));
   });
-  engine_->any_member().record_timer().AskBy(
-      [this] { apply_->Post([this] { AskForScheduledRecord(/*is_awaited=*/true); }); });
+  engine_->record_timer().AskBy([this] { apply_->Post([this] { AskForScheduledRecord(/*is_awaited=*/true); }); });
   if (scales) engine_->ScaleSnapshotsWithState();
   if (inline_ != nullptr) engine_->ApplyInline();
-  if (inline_ == nullptr && tenancy == nullptr) engine_->SpareWakeUps();
-  if (tenancy != nullptr) engine_->MoveInto(tenancy);
+  if (inline_ == nullptr && !tenancy.sharing().threads) engine_->SpareWakeUps();
 }
 
 HostNode::~HostNode() {
@@ -160,7 +159,8 @@ absl::Status HostNode::Start() {
 
 absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
   if (absl::Status usable = restore_.Find(); !usable.ok()) return usable;
-  if (absl::Status known = soundness_.Open(engine_.get(), database_.get()); !known.ok()) return known;
+  const auto set_flaw = [this](StateFlaw flaw) { engine_->SetFlaw(flaw); };
+  if (absl::Status known = soundness_.Open(&engine_->problems(), set_flaw, database_.get()); !known.ok()) return known;
   absl::StatusOr<std::optional<Offset>> end = std::nullopt;
   if (database_ != nullptr) end = database_->Open();
   if (const BackupInfo* backup = restore_.backup(); end.ok() && backup != nullptr) {
@@ -173,14 +173,13 @@ absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
     PostInOrder([this, migration] {
       if (!WhyNotApplied().ok()) return;
       engine_->RunOnStrand([engine = engine_.get(), migration, lack = database_->FindLackOfRoom(migration)] {
-        engine->any_member().programs().NoteRoom(migration, lack);
+        engine->programs().NoteRoom(migration, lack);
       });
     });
   };
-  engine_->RunOnStrand(
-      [this, shorten, check_room] { engine_->any_member().programs().SetProgram(&program_, shorten, check_room); });
+  engine_->RunOnStrand([this, shorten, check_room] { engine_->programs().SetProgram(&program_, shorten, check_room); });
   if (end.ok() && digests_.HasDatabaseDigest())
-    engine_->RunOnStrand([this] { engine_->any_member().routine_comparisons().Enable(); });
+    engine_->RunOnStrand([this] { engine_->routine_comparisons().Enable(); });
   if (end.ok() && *end == Offset(0)) soundness_.Replaced(Offset(0));
   // Stale reads see the database already, and a repair may delay Resume for long.
   ShowDatabase();
@@ -298,7 +297,7 @@ void HostNode::SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
                          absl::AnyInvocable<void(absl::Status) &&> done) {
   CallDone end = Completing("a voter change's completion", options.timeout, Outcome::kUnknown, std::move(done));
   engine_->RunOnStrand([engine = engine_.get(), voters = std::move(voters), options, end = std::move(end)]() mutable {
-    engine->any_member().SetVoters(std::move(voters), options, std::move(end));
+    engine->wanted_voters().SetVoters(std::move(voters), options, std::move(end));
   });
 }
 
@@ -306,7 +305,7 @@ void HostNode::CompareReplicas(absl::Duration timeout,
                                absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done) {
   ComparisonDone end = Completing("a comparison's completion", timeout, Outcome::kNotApplied, std::move(done));
   engine_->RunOnStrand([engine = engine_.get(), timeout, end = std::move(end)]() mutable {
-    engine->any_member().CompareReplicas(timeout, std::move(end));
+    engine->comparisons().Begin(timeout, std::move(end));
   });
 }
 
@@ -354,7 +353,7 @@ void HostNode::AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvoca
 void HostNode::RemoveVoter(ReplicaKey key, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) {
   CallDone end = Completing("a voter change's completion", options.timeout, Outcome::kUnknown, std::move(done));
   engine_->RunOnStrand([engine = engine_.get(), key, options, end = std::move(end)]() mutable {
-    engine->any_member().RemoveVoter(key, options, std::move(end));
+    engine->wanted_voters().RemoveVoter(key, options, std::move(end));
   });
 }
 
@@ -385,7 +384,7 @@ void HostNode::Backup(const std::string& directory, absl::Duration timeout,
   const auto compare = [this, capture, patience = timeout / 3](const absl::StatusOr<Offset>& barrier) {
     if (!barrier.ok()) return capture(barrier.status());
     backup_awaits_comparison_ = true;
-    engine_->any_member().routine_comparisons().BeforeCopy(patience, capture);
+    engine_->routine_comparisons().BeforeCopy(patience, capture);
   };
   engine_->ReadBarrier(std::min(timeout, kBackupBarrierMax), compare);
 }
@@ -503,10 +502,9 @@ void HostNode::Capture(CaptureDone done) {
 }
 
 void HostNode::CaptureForPeer(CaptureDone done) {
-  engine_->any_member().routine_comparisons().BeforeCopy(
+  engine_->routine_comparisons().BeforeCopy(
       kComparisonBeforeCopyMax, [this, done = std::move(done)](const absl::StatusOr<bool>& compared) mutable {
-        const absl::Status may =
-            compared.ok() ? engine_->any_member().routine_comparisons().CheckUndisputed() : compared.status();
+        const absl::Status may = compared.ok() ? engine_->routine_comparisons().CheckUndisputed() : compared.status();
         may.ok() ? CaptureIfSound(std::move(done)) : std::move(done)(may);
       });
 }
@@ -540,7 +538,7 @@ absl::Status HostNode::Load(SnapshotToLoad snapshot) {
 void HostNode::LeadershipChanged(const Leadership& leadership) {
   watchers_.Set(leadership);
   if (leadership_listener_) leadership_listener_(leadership);
-  engine_->any_member().record_timer().SetLeadership(leadership);
+  engine_->record_timer().SetLeadership(leadership);
   PostInOrder([this] {
     ReportLeadership();
     AskForScheduledRecord();
@@ -630,13 +628,13 @@ void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
   restore_.Discard();
   engine_->RunOnStrand([this, position = snapshot.position, replaces_state] {
     engine_->Loaded(position);
-    if (replaces_state) engine_->any_member().routine_comparisons().NoteReplaced();
+    if (replaces_state) engine_->routine_comparisons().NoteReplaced();
   });
   AskForScheduledRecord();
 }
 
 void HostNode::ReachedMark(uint64_t token, Offset end) {
-  digests_.Take(engine_->any_member().digest_orders(), {token, end, applier_.versions().refusals_hash});
+  digests_.Take(engine_->comparisons().orders(), {token, end, applier_.versions().refusals_hash});
 }
 
 void HostNode::Progressed() {
@@ -652,15 +650,14 @@ void HostNode::BetweenCalls(Offset end, bool is_inside_batch) {
 
 void HostNode::Worked(Instant began, Instant ended) {
   engine_->NoteWork(ended.nanos() - began.nanos());
-  if (Tenancy* const host = engine_->tenancy()) host->NoteWork(ended, ended - began);
+  engine_->tenancy().NoteWork(ended, ended - began);
 }
 
 void HostNode::WantSnapshot() { engine_->HastenSnapshot(); }
 
 void HostNode::VersionsChanged(VersionsReport report) {
-  engine_->RunOnStrand([engine = engine_.get(), report = std::move(report)]() mutable {
-    engine->any_member().programs().Note(std::move(report));
-  });
+  engine_->RunOnStrand(
+      [engine = engine_.get(), report = std::move(report)]() mutable { engine->programs().Note(std::move(report)); });
 }
 
 void HostNode::Fail(const absl::Status& cause) { StopApplyingAndHalt(&halted_, engine_.get(), cause); }
@@ -680,7 +677,7 @@ void HostNode::ReportLeadership() {
 
 // It only reads, so an error or an exception costs the timers, and not the node.
 void HostNode::AskForScheduledRecord(bool is_awaited) {
-  RecordTimer& timer = engine_->any_member().record_timer();
+  RecordTimer& timer = engine_->record_timer();
   const Epoch epoch = timer.asks_in();
   if (epoch == Epoch() || !WhyNotApplied().ok()) return;
   NextRecord next = std::nullopt;

@@ -32,11 +32,11 @@
 #include "quorum/admin/comparison/digest_taker.h"
 #include "quorum/admin/recovery/backup_taker.h"
 #include "quorum/admin/recovery/prepared_restore.h"
+#include "quorum/context/inline_executor.h"
 #include "quorum/engine.h"
-#include "quorum/state/apply/application_code.h"
+#include "quorum/state/application_code.h"
 #include "quorum/state/apply/applier.h"
 #include "quorum/state/apply/completions.h"
-#include "quorum/state/apply/inline_executor.h"
 #include "quorum/state/database/database.h"
 #include "quorum/state/readers/readers.h"
 #include "quorum/state/session_table.h"
@@ -47,7 +47,7 @@ namespace quorate::quorum {
 
 class HostNode final : public QuorumNode, private CommitSink, private Applier::Owner {
  public:
-  HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenancy* tenancy = nullptr);
+  HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenancy& tenancy = LoneTenancy());
   ~HostNode() override;
 
   // Whether the calling thread is inside of the host's code that this node called.
@@ -90,7 +90,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
     CollectProblems(engine_->Describe().problems, &metrics);
     return metrics.Take();
   }
-  void SetLeadBar(LeadBar bar, bool holds) { engine_->SetLeadBar(bar, holds); }
+  void SetIneligible(Ineligibility reason, bool holds) { engine_->SetIneligible(reason, holds); }
   RollResult CallRoll() const { return engine_->CallRoll(); }
   void RaiseHealthProblem(const HealthProblem& problem) override { engine_->problems().Raise(problem); }
   void ClearHealthProblem(absl::string_view kind) override { engine_->problems().Clear(kind); }

@@ -18,8 +18,8 @@
 #include "quorate/system.h"
 #include "quorum/engine.h"
 #include "quorum/host_node.h"
+#include "quorum/state/refusals.h"
 #include "quorum/writes/known_leader.h"
-#include "quorum/writes/refusals.h"
 
 namespace quorate {
 namespace quorum {
@@ -267,7 +267,7 @@ class Handle final : public Recognizable<Handle, QuorumNode> {
   [[nodiscard]] bool backup_awaits_comparison() const { return node_->backup_awaits_comparison(); }
   [[nodiscard]] Leadership leadership() const { return node_->leadership(); }
   void HeedLeadership(LeadershipListener listener) const { node_->HeedLeadership(std::move(listener)); }
-  void SetLeadBar(LeadBar bar, bool holds) const { node_->SetLeadBar(bar, holds); }
+  void SetIneligible(Ineligibility reason, bool holds) const { node_->SetIneligible(reason, holds); }
   void Unwatch(uint64_t id) override { node_->Unwatch(id); }
   [[nodiscard]] QuorumDescription Describe() const override { return node_->Describe(); }
   [[nodiscard]] Metrics CollectMetrics() const override { return node_->CollectMetrics(); }
@@ -334,8 +334,8 @@ void HeedLeadership(QuorumNode& node, LeadershipListener listener) {
   if (const Handle* const own = Handle::Recognize(&node)) own->HeedLeadership(std::move(listener));
 }
 
-void SetLeadBar(QuorumNode& node, LeadBar bar, bool holds) {
-  if (const Handle* const own = Handle::Recognize(&node)) own->SetLeadBar(bar, holds);
+void SetIneligible(QuorumNode& node, Ineligibility reason, bool holds) {
+  if (const Handle* const own = Handle::Recognize(&node)) own->SetIneligible(reason, holds);
 }
 
 RollResult CallRoll(const QuorumNode& node) {
@@ -352,11 +352,11 @@ absl::Status QuorumNode::WaitUntilInSync(absl::Duration timeout) const {
 }
 
 absl::StatusOr<std::unique_ptr<QuorumNode>> QuorumNode::Create(QuorumOptions options, QuorumDependencies dependencies) {
-  return quorum::CreateNode(std::move(options), std::move(dependencies), /*tenancy=*/nullptr);
+  return quorum::CreateNode(std::move(options), std::move(dependencies), quorum::LoneTenancy());
 }
 
 absl::StatusOr<std::unique_ptr<QuorumNode>> quorum::CreateNode(QuorumOptions options, QuorumDependencies dependencies,
-                                                               Tenancy* tenancy) {
+                                                               Tenancy& tenancy) {
   absl::Status valid = quorum::ValidateOptions(options);
   if (valid.ok()) valid = quorum::CheckReach(options);
   if (valid.ok()) valid = quorum::PrepareStateMachine(options, &dependencies);
@@ -367,9 +367,10 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> quorum::CreateNode(QuorumOptions opt
                      "a QuorumNode needs a log, an election state store, a transport and a state machine");
   }
   if (absl::Status foreign = quorum::CheckOwners(options, dependencies); !foreign.ok()) return foreign;
-  if (tenancy == nullptr) dependencies.log_sink = GuardSink(std::move(dependencies.log_sink));
+  // A host has guarded the sink of its groups.
+  if (!tenancy.sharing().threads) dependencies.log_sink = GuardSink(std::move(dependencies.log_sink));
   quorum::FillDefaults(&dependencies);
-  if (tenancy != nullptr) options.disk_reserve_bytes = 0;  // the groups share one log, which their host bounds
+  if (tenancy.sharing().disk) options.disk_reserve_bytes = 0;  // the groups share one log, which their host bounds
   try {
     auto node = std::make_unique<quorum::HostNode>(std::move(options), std::move(dependencies), tenancy);
     return std::make_unique<quorum::Handle>(std::move(node));

@@ -21,8 +21,8 @@
 #include "quorate/raft/core.h"
 #include "quorate/raft/recovery.h"
 #include "quorate/storage.h"
+#include "quorum/log/damaged_log.h"
 #include "quorum/log/log_sizes.h"
-#include "quorum/log/repair/damaged_log.h"
 #include "quorum/snapshot_file.h"
 
 namespace quorate::quorum {

@@ -18,7 +18,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "quorate/state_machine.h"
-#include "quorum/admin/membership/members.h"
+#include "quorum/state/members.h"
 
 namespace quorate::quorum {
 

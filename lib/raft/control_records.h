@@ -65,7 +65,7 @@ enum class SessionRecordType : uint16_t {
   kOpenSession = 102,
   kSnapshot = 103,
   kDatabase = 104,
-  kNamedVersion = 105,  // this and the next: quorum/admin/versions/state_versions.h
+  kNamedVersion = 105,  // this and the next: quorum/state/state_versions.h
   kMigration = 106
 };
 std::string SessionRecordPrefix(SessionRecordType type);

@@ -10,7 +10,7 @@
 #include "net/tls_context.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/writes/refusals.h"
+#include "quorum/state/refusals.h"
 #include "service/client/call_errors.h"
 #include "service/client/socket_links.h"
 #include "service/member/queries.h"

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/writes/refusals.h"
+#include "quorum/state/refusals.h"
 #include "service/client/call_errors.h"
 #include "service/service_core.h"
 

@@ -12,7 +12,7 @@
 // byte is wrong.
 //
 // A corrupt batch may have been committed, so a member first asks its peers for a copy
-// (quorum/log/repair/start_repair.h). If it can't ask, recovery truncates the batch in both cases, and this replica
+// (quorum/state/repair/start_repair.h). If it can't ask, recovery truncates the batch in both cases, and this replica
 // must remember the loss. Before truncating, recovery saves the log end in a small file. Two restrictions then apply:
 // this replica doesn't campaign, and it doesn't vote for a candidate whose log lacks the batch (R-05,
 // raft/lost_records.cc). The restrictions end when this replica's log reaches the saved end again, or when all other

@@ -1,4 +1,7 @@
 # Proves that the folders show the layers, and that each layer links without those above it (lib/README.md).
+add_test(NAME quorum_layout COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_quorum.py)
+quorate_timeout(quorum_layout 120)
+
 if(NOT TARGET quorate_node)
   return()
 endif()

@@ -1,5 +1,5 @@
 // A member starts with a damaged batch, and repairs it or gives it up, while the others elect and commit.
-// Rules: R-05, R-10, R-11. Code: lib/quorum/log/repair/damaged_log.cc, start_repair.cc, lib/raft/lost_records.cc.
+// Rules: R-05, R-10, R-11. Code: lib/quorum/log/damaged_log.cc, start_repair.cc, lib/raft/lost_records.cc.
 //
 // Checks that a copy is the batch that was damaged, and that no leader lacks a committed record.
 //

@@ -10,6 +10,7 @@
 #include "multiraft/links/pulse.h"
 #include "quorate/testing/transport_conformance.h"
 #include "quorum/context/side_link.h"
+#include "quorum/log/repair_link.h"
 #include "raft/outbox.h"
 #include "support/catch.h"
 #include "transport/peer_codec.h"
@@ -100,7 +101,8 @@ TEST_CASE("A probe of no known kind is refused, but not a side message of an unk
 
 TEST_CASE("A repair's probes keep their bytes and their kind", "[multiraft][probes]") {
   LastSent wire;
-  quorum::RepairLink link(&wire, nullptr, nullptr);
+  quorum::DirectSender sender(&wire);
+  quorum::RepairLink link(sender, nullptr, nullptr);
   REQUIRE(link.Start(kProber).ok());
   const quorum::RepairRequest request{Offset(5), Offset(6)};
   link.Ask(NodeId(2), request);
@@ -121,9 +123,9 @@ TEST_CASE("A repair's probes keep their bytes and their kind", "[multiraft][prob
 
 TEST_CASE("Side messages keep their bytes, their kind and their topics' numbers", "[multiraft][probes]") {
   LastSent wire;
-  quorum::RepairLink link(&wire, nullptr, nullptr);
-  REQUIRE(link.Start(kProber).ok());
-  quorum::SideLink side(link);
+  quorum::DirectSender sender(&wire);
+  REQUIRE(sender.Start(kProber, nullptr).ok());
+  quorum::SideLink side(sender);
   side.SetHistory(HistoryId(Uuid(8, 9)));
   for (const auto& [topic, number] : {std::pair{SideTopic::kCalls, "01"},
                                       {SideTopic::kClock, "02"},

@@ -8,9 +8,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
-#include "quorum/admin/comparison/digest_orders.h"
 #include "quorum/quorum_cluster.h"
-#include "quorum/writes/gathering.h"
+#include "quorum/state/digest_orders.h"
+#include "quorum/state/gathering.h"
 #include "support/catch.h"
 
 namespace quorate::quorum::bound_writes_test {

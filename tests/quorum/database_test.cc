@@ -16,8 +16,8 @@
 #include "quorum/session_support.h"
 #include "quorum/snapshot_file.h"
 #include "quorum/snapshot_support.h"
-#include "quorum/state/database/database_note.h"
 #include "quorum/state/database/note_budget.h"
+#include "quorum/state/database_note.h"
 #include "quorum/state/snapshots/checkpoint_stream.h"
 #include "support/catch.h"
 

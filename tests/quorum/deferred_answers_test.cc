@@ -11,9 +11,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
-#include "quorum/admin/comparison/digest_orders.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/snapshot_support.h"
+#include "quorum/state/digest_orders.h"
 #include "quorum/state/readers/reader_pool.h"
 #include "support/catch.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "quorum/log/repair/damaged_log.h"
+#include "quorum/log/damaged_log.h"
 #include "quorum/quorum_cluster.h"
 #include "raft/control_records.h"
 #include "support/catch.h"

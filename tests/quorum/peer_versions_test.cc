@@ -1,5 +1,5 @@
 #include "quorate/status.h"
-#include "quorum/peer_links.h"
+#include "quorum/context/peer_links.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {

@@ -1,5 +1,5 @@
 // What a caller gets for a refused record, and for a number of its session that it has used before.
-#include "quorum/writes/refusals.h"
+#include "quorum/state/refusals.h"
 
 #include <memory>
 #include <optional>

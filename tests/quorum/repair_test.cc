@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/quorum_recovery.h"
 #include "quorate/status.h"
-#include "quorum/log/repair/repair_link.h"
+#include "quorum/log/repair_link.h"
 #include "quorum/quorum_cluster.h"
 #include "storage/layout.h"
 #include "storage/segment_format.h"

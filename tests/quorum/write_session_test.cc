@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/state/gathering.h"
 #include "quorum/state/session_table.h"
-#include "quorum/writes/gathering.h"
 #include "support/catch.h"
 
 namespace quorate::quorum::write_session_test {

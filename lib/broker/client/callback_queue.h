@@ -29,7 +29,7 @@
 #include "absl/time/time.h"
 #include "base/mutex.h"
 #include "broker/client/local_node.h"
-#include "quorum/state/apply/application_code.h"
+#include "quorum/state/application_code.h"
 
 namespace quorate::client {
 

@@ -125,9 +125,8 @@ std::optional<GroupView> Reconciler::ViewOf(const PartitionId& id, const Led& le
   // ISR.
   const std::optional<PartitionInfo> partition = context_.image->FindPartition(id.topic, id.partition);
   std::vector<ReplicaKey> loading;
-  port->WithEngine([&](quorum::Engine& engine) {
-    engine.RunOnStrandAndWait([&] { loading = engine.any_member().lag().Loading(); });
-  });
+  port->WithEngine(
+      [&](quorum::Engine& engine) { engine.RunOnStrandAndWait([&] { loading = engine.lag().Loading(); }); });
   std::erase_if(loading, [&](const ReplicaKey& key) {
     return partition.has_value() && std::ranges::count(partition->isr, key.id) > 0;
   });

@@ -54,6 +54,9 @@ class HostBudget final : public quorum::HostResources {
   void NotePeers(const std::vector<Witness>& peers);
   void Describe(HostDescription* out) const;
 
+  [[nodiscard]] quorum::SharedWindow& window() { return window_; }
+  [[nodiscard]] quorum::ReaderPool& readers() { return readers_; }
+
   // ---- HostResources ----
   bool MayLog() override;
   uint64_t RoomForPush(uint64_t bytes) override { return disk_.RoomForPush(bytes); }
@@ -62,8 +65,6 @@ class HostBudget final : public quorum::HostResources {
   absl::Status TakeDisk(uint64_t bytes) override;
   void NoteCopy(quorum::Work work, uint64_t bytes) override;
   [[nodiscard]] bool IsAwaited(quorum::Work work) override { return TurnsOf(work).is_awaited(); }
-  [[nodiscard]] quorum::SharedWindow& window() override { return window_; }
-  [[nodiscard]] quorum::ReaderPool& readers() override { return readers_; }
   [[nodiscard]] size_t ReplayBytesMax() const override;
   raft::SnapshotTurn BookPiece(uint32_t bytes_max) override;
 

@@ -24,7 +24,7 @@
 #include "base/problem_list.h"
 #include "multiraft/log/shared_log.h"
 #include "quorate/quorum_host.h"
-#include "quorum/log/disk_room.h"
+#include "quorum/context/disk_room.h"
 
 namespace quorate::multiraft {
 

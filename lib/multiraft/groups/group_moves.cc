@@ -133,8 +133,8 @@ void GroupMoves::Step(uint64_t id) {
   move.is_goal_fixed |= group->not_ready.empty();
   port->WithEngine([&](quorum::Engine& engine) {
     engine.RunOnStrandAndWait([&] {
-      if (move.to != kNoNode) engine.any_member().lag().ExpectNewcomer(move.to);
-      move.behind = engine.any_member().lag().Behind();
+      if (move.to != kNoNode) engine.lag().ExpectNewcomer(move.to);
+      move.behind = engine.lag().Behind();
     });
   });
 

@@ -70,7 +70,8 @@ class GroupPort::Face final : public Transport {
 };
 
 GroupPort::GroupPort(Ports* ports, ClusterId group, uint32_t generation, quorum::Assurances assurances)
-    : ports_(*ports),
+    : Tenancy({.memory = true, .disk = true, .threads = true, .links = true, .turns = true, .placement = true}),
+      ports_(*ports),
       group_(group),
       generation_(generation),
       assurances_(assurances),
@@ -272,6 +273,15 @@ void GroupPort::TellRemoved(const ReplicaKey& replica) {
 
 // ---- Tenancy ----
 
+void GroupPort::Configure(raft::EngineConfig* config) {
+  config->links_are_monitored = true;
+  config->has_one_life = assurances_.has_one_life;
+  config->leads_until = assurances_.leads_until;
+  config->time_lost = [this] { return ports_.pace->lost(); };
+  config->push_room = [this](NodeId peer) { return PushRoom(peer); };
+  config->is_host_down = [this](NodeId peer) { return IsHostDown(peer); };
+}
+
 void GroupPort::Update(const Report& report) {
   leads_.store(report.leads, std::memory_order_relaxed);
   level_.store(report.level, std::memory_order_relaxed);
@@ -351,5 +361,9 @@ void GroupPort::AwaitShare(quorum::Work work, quorum::ShareTaker take) {
 }
 
 quorum::HostResources& GroupPort::resources() { return *ports_.budget; }
+
+quorum::SharedWindow* GroupPort::shared_window() { return &ports_.budget->window(); }
+
+quorum::ReaderPool* GroupPort::shared_readers() { return &ports_.budget->readers(); }
 
 }  // namespace quorate::multiraft

@@ -103,25 +103,25 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   // ---- Tenancy ----
   void Attach(quorum::Engine* engine) override { engine_ = engine; }
   [[nodiscard]] QuorumOwner owner() const override { return ports_.owner; }
-  [[nodiscard]] quorum::Assurances assurances() const override { return assurances_; }
+  void Configure(raft::EngineConfig* config) override;
   void Update(const Report& report) override;
   void NoteWork(Instant now, absl::Duration work) override;
   absl::Status AdmitProposal(size_t bytes, size_t pending) override;
   [[nodiscard]] bool is_short_of_memory() const override { return ports_.memory->is_short(); }
-  [[nodiscard]] absl::Duration time_lost() const override { return ports_.pace->lost(); }
   [[nodiscard]] Instant Stretch(Instant now, Instant deadline) const override {
     return ports_.pace->Stretch(now, deadline);
   }
   [[nodiscard]] bool is_crowded() const override;
-  quorum::QuorumMetrics& metrics_of_host() override { return *ports_.metrics; }
+  // A host has thousands of idle groups.
+  [[nodiscard]] absl::Duration IdlePeriod(absl::Duration /*alone*/) const override { return absl::Minutes(1); }
+  void Measure(absl::FunctionRef<void(quorum::QuorumMetrics&)> note) override { note(*ports_.metrics); }
   [[nodiscard]] int16_t LevelOfHosts() const override { return ports_.links->LevelOfAll(); }
   void AwaitTurn(NodeId peer, absl::AnyInvocable<void(Turn) &&> go) override;
-  size_t PushRoom(NodeId peer) override;
-  [[nodiscard]] bool IsHostDown(NodeId peer) const override {
-    return ports_.links->SessionWith(peer) == HostLinks::kDown;
-  }
+  [[nodiscard]] bool IsUp(NodeId peer, bool /*is_connected*/) const override { return !IsHostDown(peer); }
   void AwaitShare(quorum::Work work, quorum::ShareTaker take) override;
   [[nodiscard]] quorum::HostResources& resources() override;
+  [[nodiscard]] quorum::SharedWindow* shared_window() override;
+  [[nodiscard]] quorum::ReaderPool* shared_readers() override;
 
  private:
   class Face;
@@ -148,6 +148,8 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   void ForgetPeer(NodeId peer);
   void Send(Message message);
   void Stop();
+  size_t PushRoom(NodeId peer);
+  [[nodiscard]] bool IsHostDown(NodeId peer) const { return ports_.links->SessionWith(peer) == HostLinks::kDown; }
   void OnRoom(NodeId host);
   void AwaitReadTurn(Turn room, absl::AnyInvocable<void(Turn) &&> go);
 

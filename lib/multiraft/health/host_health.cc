@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/metrics_builder.h"
 #include "base/probes.h"
-#include "quorum/admin/versions/level_floor.h"
+#include "quorum/context/level_floor.h"
 #include "quorum/engine.h"
 
 namespace quorate::multiraft {

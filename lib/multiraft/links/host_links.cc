@@ -8,7 +8,7 @@
 #include "base/send_scope.h"
 #include "base/voter_check.h"
 #include "quorate/limits.h"
-#include "quorum/admin/versions/level_floor.h"
+#include "quorum/context/level_floor.h"
 
 namespace quorate::multiraft {
 namespace {

@@ -16,16 +16,17 @@ constexpr absl::Duration kAskAgainAfter = absl::Milliseconds(250);
 
 // M-180: the quorum's own records pass, so that a full host still helps to elect leaders and to move groups.
 bool HostIntake::Admits(const Message& message) {
+  if (!context_.tenancy.sharing().disk) return true;
   const auto* const push = std::get_if<FetchResponse>(&message.body);
   if (push != nullptr && push->batches.empty() && !awaits_room_ && !context_.turns.Awaits(Work::kFetch)) {
     // A full host begins no download, and a checkpoint for it would only hold one of its leader's turns.
     const bool declines = push->snapshot.has_value() && !downloads_ &&
-                          !context_.tenancy->resources().AdmitToDisk(0, /*frees_space=*/false).ok();
+                          !context_.tenancy.resources().AdmitToDisk(0, /*frees_space=*/false).ok();
     SetCredit(declines ? 0 : UINT32_MAX);
   }
   if (push == nullptr || std::ranges::none_of(push->batches, raft::CarriesData)) return true;
   if (!context_.fault.ok()) return true;
-  HostResources& host = context_.tenancy->resources();
+  HostResources& host = context_.tenancy.resources();
   if (!host.MayLog()) {
     SetCredit(0);
     context_.turns.Take(Work::kFetch, [this] {
@@ -56,6 +57,7 @@ void HostIntake::AskForLess(uint64_t room) {
 }
 
 void HostIntake::QueueDownload(raft::Effects& effects) {
+  if (!context_.tenancy.sharing().turns) return;
   if (effects.write_snapshot.has_value()) moved_at_ = context_.Now();
   if ((downloads_ || request_ != nullptr) &&
       (effects.abandon_snapshot || effects.install_snapshot.has_value() || epoch_ != context_.core->epoch())) {

@@ -8,7 +8,7 @@
 // download of a snapshot waits for its turn before it asks for the first piece. To Raft, these are messages that are
 // lost or late.
 //
-// Only for an engine with a tenancy. All calls must run on its strand (its serial executor).
+// A member with a disk of its own has DiskWatch instead. All calls must run on its strand (its serial executor).
 #ifndef QUORATE_QUORUM_CONTEXT_HOST_INTAKE_H_
 #define QUORATE_QUORUM_CONTEXT_HOST_INTAKE_H_
 

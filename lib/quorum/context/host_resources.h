@@ -1,7 +1,7 @@
 // File: quorum/context/host_resources.h
 //
 // The budgets of a QuorumHost, as its groups' engines see them. multiraft/budgets/host_budget.h implements the
-// interface.
+// interface. A lone member's are unlimited (tenancy.h).
 //
 // Thread-safe. No method blocks, or calls an engine.
 #ifndef QUORATE_QUORUM_CONTEXT_HOST_RESOURCES_H_
@@ -17,9 +17,6 @@
 #include "raft/engine_core.h"
 
 namespace quorate::quorum {
-
-class ReaderPool;
-class SharedWindow;
 
 // The kinds of work for which a host's groups take turns.
 enum class Work : uint8_t {
@@ -64,8 +61,6 @@ class HostResources {
   // counts as progress too.
   virtual void NoteCopy(Work work, uint64_t bytes) = 0;
   [[nodiscard]] virtual bool IsAwaited(Work work) = 0;
-  [[nodiscard]] virtual SharedWindow& window() = 0;
-  [[nodiscard]] virtual ReaderPool& readers() = 0;
 
   // The most that one turn of kReplay should read.
   [[nodiscard]] virtual size_t ReplayBytesMax() const = 0;

@@ -7,7 +7,7 @@
 namespace quorate::quorum {
 
 bool HostTurns::Take(Work work, Task then) {
-  if (context_.tenancy == nullptr || Has(work)) return true;
+  if (!context_.tenancy.sharing().turns || Has(work)) return true;
   if (std::exchange(awaited_[Index(work)], true)) return false;
   context_.AwaitShare(work, [this, work, then = std::move(then)](std::shared_ptr<Share> share) mutable {
     awaited_[Index(work)] = false;
@@ -22,7 +22,7 @@ void HostTurns::Resize(Work work, uint64_t bytes) {
 }
 
 bool HostTurns::MayAppend() {
-  if (context_.tenancy == nullptr || context_.tenancy->resources().MayLog()) return true;
+  if (context_.tenancy.resources().MayLog()) return true;
   return Take(Work::kAppend, [this] { End(Work::kAppend); });
 }
 

@@ -1,21 +1,21 @@
 // File: quorum/context/side_link.h
 //
-// The members' own messages, and their way past the Raft core. The format is in
-// docs/internals/formats/side-messages.md.
+// The side channel: the members' own messages, and their way past the Raft core. Each part registers its topic, and
+// messages of any other topic are dropped. The format is in docs/internals/formats/side-messages.md.
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_CONTEXT_SIDE_LINK_H_
 #define QUORATE_QUORUM_CONTEXT_SIDE_LINK_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/little_endian.h"
-#include "quorum/context/engine_context.h"
-#include "quorum/log/repair/repair_link.h"
-#include "quorum/peer_links.h"
+#include "quorum/context/direct_sender.h"
 
 namespace quorate::quorum {
 
@@ -44,16 +44,31 @@ absl::Status MalformedCall();
 
 class SideLink {
  public:
-  explicit SideLink(RepairLink& link) : link_(link) {}
+  explicit SideLink(DirectSender& sender) : sender_(sender) {}
 
+  // Call it before the start, once for a topic. `on_connected` runs for each new connection to a peer.
+  void Register(SideTopic topic, std::function<void(const SideMessage&)> on_message,
+                std::function<void(NodeId)> on_connected = nullptr);
   void SetHistory(HistoryId history) { history_ = history; }
   void Ask(NodeId peer, SideTopic topic, absl::string_view bytes);
   void Answer(const SidePeer& peer, SideTopic topic, absl::string_view bytes);
+
+  // For PeerLinks.
+  void Deliver(const Message& message) const;
+  void OnConnected(NodeId peer) const;
+
+ private:
+  struct Handler {
+    SideTopic topic;
+    std::function<void(const SideMessage&)> on_message;
+    std::function<void(NodeId)> on_connected;
+  };
+
   // Returns nullopt for a message of another quorum or history, and for an answer to an earlier process.
   [[nodiscard]] std::optional<SideMessage> Open(const Message& message) const;
 
- private:
-  RepairLink& link_;
+  DirectSender& sender_;
+  std::vector<Handler> handlers_;
   HistoryId history_;
 };
 

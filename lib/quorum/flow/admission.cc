@@ -28,9 +28,7 @@ constexpr int64_t kTurnsPerHostWindow = 32;
 
 }  // namespace
 
-SharedWindow* Admission::shared() const {
-  return context_.tenancy == nullptr ? nullptr : &context_.tenancy->resources().window();
-}
+SharedWindow* Admission::shared() const { return context_.tenancy.shared_window(); }
 
 // ---- Appending ----
 
@@ -43,7 +41,7 @@ bool Admission::MayAppend() {
   if (proposals_.has_promises()) return true;
   retry_at_ = Instant::Infinite();
   room_ = OwnRoom();
-  const bool asks_host = room_.is_positive() && context_.tenancy != nullptr;
+  const bool asks_host = room_.is_positive() && shared() != nullptr;
   if (asks_host) {
     const Workload on_host = RoomOnHost();
     room_ = {std::min(room_.records, on_host.records), std::min(room_.bytes, on_host.bytes)};
@@ -107,7 +105,7 @@ Workload Admission::OwnRoom() {
 Workload Admission::RoomOnHost() {
   if (Rests(shared()->rests_until())) return {};
   const bool has_turn = context_.turns.Has(Work::kWindow);
-  const bool has_queue = has_turn || context_.tenancy->resources().IsAwaited(Work::kWindow);
+  const bool has_queue = has_turn || context_.tenancy.resources().IsAwaited(Work::kWindow);
   // After a rest, no group has unfinished batches, and the first few would take a whole window each.
   if (!has_queue && !shared()->has_many_groups() && !shared()->PaysDown(now_)) return Workload::Unlimited();
   const SharedWindow::Level host = shared()->Measure(now_);

@@ -185,7 +185,8 @@ void Lag::WatchFollowers(Instant now) {
     awaited.push_back({replica.key, known.reached, LagBy(now, known)});
   }
   pay_down_.Watch(now, feed_.reached(), awaited);
-  if (pay_down_.share() < 1 && context_.tenancy != nullptr) context_.tenancy->resources().window().PayDownFrom(now);
+  SharedWindow* const shared = context_.tenancy.shared_window();
+  if (pay_down_.share() < 1 && shared != nullptr) shared->PayDownFrom(now);
 }
 
 // ---- Costs ----

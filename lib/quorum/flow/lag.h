@@ -15,6 +15,7 @@
 #include <optional>
 #include <vector>
 
+#include "quorum/context/engine_context.h"
 #include "quorum/context/side_link.h"
 #include "quorum/flow/pay_down.h"
 #include "quorum/flow/window.h"
@@ -27,6 +28,9 @@ class Lag {
   Lag(EngineContext& context, const CommitFeed& feed, SideLink& link) : context_(context), feed_(feed), link_(link) {}
 
   void AfterEvents(const CatchUp& catch_up);
+  void Listen() {
+    link_.Register(SideTopic::kLag, [this](const SideMessage& message) { Receive(message); });
+  }
   void Receive(const SideMessage& message);
 
   // Whether the replica's notes show that it isn't caught up now.

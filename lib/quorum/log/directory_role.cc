@@ -7,7 +7,6 @@
 #include "quorate/log_sinks.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/system.h"
-#include "quorum/admin/recovery/prepared_restore.h"
 #include "quorum/snapshot_file.h"
 #include "raft/control_records.h"
 #include "storage/directory_marks.h"

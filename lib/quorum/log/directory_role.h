@@ -10,9 +10,16 @@
 #include <cstdint>
 #include <string>
 
+#include "absl/strings/string_view.h"
 #include "quorate/file_system.h"
 
 namespace quorate {
+namespace quorum {
+
+// In a member's directory: the backup from which the next start restores it (prepared_restore.h).
+inline constexpr absl::string_view kRestoreFolder = "pending-restore";
+
+}  // namespace quorum
 
 // A Node may become a ClusterMember, so the two have one role.
 enum class DirectoryRole : uint8_t { kMember, kCluster };

@@ -14,12 +14,12 @@ absl::StatusOr<bool> HasMetaProperties(FileSystem* files, const std::string& dir
   return files->Exists(storage::JoinPath(directory, storage::kMetaPropertiesName));
 }
 
-void CheckDirectoryLater(EngineContext& context, const std::string& place) {
+void CheckDirectoryLater(EngineContext& context, const std::function<void(Task)>& thread, const std::string& place) {
   if (!context.fault.ok()) return;
-  context.RunLater(kDirectoryCheckInterval, [&context, place] {
-    context.snapshots->Post([&context, place] {
+  context.RunLater(kDirectoryCheckInterval, [&context, thread, place] {
+    thread([&context, thread, place] {
       ReportIfGone(context.dependencies.files, place, place, &context.problems);
-      context.RunUnlessStopped([&context, place] { CheckDirectoryLater(context, place); });
+      context.RunUnlessStopped([&context, thread, place] { CheckDirectoryLater(context, thread, place); });
     });
   });
 }
@@ -34,12 +34,12 @@ void ReportIfGone(FileSystem* files, const std::string& log, const std::string& 
                                            " aside, and start it as on a new disk.")));
 }
 
-void WatchDirectory(EngineContext& context) {
+void WatchDirectory(EngineContext& context, const std::function<void(Task)>& thread) {
   // A host watches the directory of all its groups.
-  if (context.tenancy != nullptr || context.dependencies.files == nullptr || context.snapshots == nullptr) return;
+  if (context.tenancy.sharing().disk || context.dependencies.files == nullptr) return;
   const std::string place = context.dependencies.log->place();
   if (!place.empty() && HasMetaProperties(context.dependencies.files, place).value_or(false))
-    CheckDirectoryLater(context, place);
+    CheckDirectoryLater(context, thread, place);
 }
 
 }  // namespace quorate::quorum

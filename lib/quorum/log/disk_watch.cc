@@ -8,9 +8,9 @@
 
 namespace quorate::quorum {
 
-DiskWatch::DiskWatch(EngineContext& context, LogDriver& log, SnapshotDriver& snapshots)
-    : context_(context), log_(log), snapshots_(snapshots) {
-  if (context.dependencies.files == nullptr || context.snapshots == nullptr) return;
+DiskWatch::DiskWatch(EngineContext& context, LogDriver& log, Cleanup cleanup)
+    : context_(context), log_(log), cleanup_(std::move(cleanup)) {
+  if (context.dependencies.files == nullptr || !cleanup_.shorten_log) return;
   if (context.options.disk_reserve_bytes != uint64_t{0})
     thread_ = context.dependencies.executors->MakeSerial("quorate-space");
 }
@@ -68,9 +68,9 @@ void DiskWatch::OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged) {
   room.Measured(free, reserve, logged, log_.logged_bytes() - logged);
   measure_at_ = room.outdated_at();
   TellCore();
-  if (room.revokes_views()) context_.sink->RevokeViews(room.WhyViewsAreRevoked());
+  if (room.revokes_views()) cleanup_.revoke_views(room.WhyViewsAreRevoked());
   if (!was_short && !room.is_short()) return;
-  snapshots_.MakeRoom();
+  cleanup_.shorten_log();
   Report();
 }
 

@@ -8,18 +8,24 @@
 #define QUORATE_QUORUM_LOG_DISK_WATCH_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
 #include "quorum/context/engine_context.h"
 #include "quorum/log/log_driver.h"
-#include "quorum/state/snapshots/snapshot_driver.h"
 
 namespace quorate::quorum {
 
 class DiskWatch {
  public:
-  DiskWatch(EngineContext& context, LogDriver& log, SnapshotDriver& snapshots);
+  // The ways to free space.
+  struct Cleanup {
+    std::function<void()> shorten_log;  // null without a snapshot store; no disk is watched then
+    std::function<void(const absl::Status&)> revoke_views;
+  };
+
+  DiskWatch(EngineContext& context, LogDriver& log, Cleanup cleanup);
 
   void Start();
   // Waits for a running measurement. Call it off the strand, once the engine has stopped.
@@ -40,7 +46,7 @@ class DiskWatch {
 
   EngineContext& context_;
   LogDriver& log_;
-  SnapshotDriver& snapshots_;
+  const Cleanup cleanup_;
 
   std::string place_;
   uint64_t measure_at_ = UINT64_MAX;

@@ -8,7 +8,7 @@
 #include "base/election_state.h"
 #include "base/file_errors.h"
 #include "base/invariant.h"
-#include "quorum/state/apply/inline_executor.h"
+#include "quorum/context/inline_executor.h"
 
 namespace quorate::quorum {
 
@@ -73,8 +73,7 @@ void LogDriver::ResetLog(LogPosition start, uint64_t generation) {
     context_.RunUnlessStopped([this, start, generation, reset = std::move(reset)] {
       if (!reset.ok()) return context_.halt(reset);
       context_.core->LogDurable(context_.Now(), start.end, generation);
-      // the log now begins at `start`, so snapshots that end before `start` are obsolete.
-      if (context_.snapshots != nullptr) context_.snapshots->RemoveOlderThan(start);
+      on_start_moved_(start);
     });
   });
 }
@@ -104,7 +103,7 @@ void LogDriver::AppendToLog(std::vector<Batch> batches, uint64_t generation) {
 void LogDriver::TrimLog(LogPosition start) {
   context_.dependencies.log->TrimPrefix(start, [this, start](absl::Status trimmed) {
     context_.RunUnlessStopped([this, start, trimmed = std::move(trimmed)] {
-      trimmed.ok() ? context_.snapshots->RemoveOlderThan(start) : context_.halt(trimmed);
+      trimmed.ok() ? on_start_moved_(start) : context_.halt(trimmed);
     });
   });
 }

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "quorum/context/engine_context.h"
@@ -17,7 +18,10 @@ namespace quorate::quorum {
 
 class LogDriver {
  public:
-  explicit LogDriver(EngineContext& context) : context_(context) {}
+  // `on_start_moved` runs once the log durably begins at a later position. Snapshots that end before it are then
+  // obsolete.
+  LogDriver(EngineContext& context, absl::AnyInvocable<void(LogPosition)> on_start_moved)
+      : context_(context), on_start_moved_(std::move(on_start_moved)) {}
 
   void Store(raft::Effects& effects);
   void ReadForFollowers(const raft::Effects& effects);
@@ -40,6 +44,7 @@ class LogDriver {
   void AppendToLog(std::vector<Batch> batches, uint64_t generation);
 
   EngineContext& context_;
+  absl::AnyInvocable<void(LogPosition)> on_start_moved_;
 
   uint64_t logged_bytes_ = 0;  // of all appends so far
   int appends_in_flight_ = 0;  // the number of appends that aren't durable yet

@@ -9,8 +9,8 @@
 #include "base/little_endian.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/admin/versions/state_versions.h"
-#include "quorum/writes/gathering.h"
+#include "quorum/state/gathering.h"
+#include "quorum/state/state_versions.h"
 #include "raft/control_records.h"
 
 namespace quorate::quorum {

@@ -12,11 +12,12 @@
 #include "base/voter_check.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/admin/comparison/digest_orders.h"
-#include "quorum/admin/versions/state_versions.h"
-#include "quorum/admin/versions/voter_programs.h"
+#include "quorum/context/no_leader_text.h"
+#include "quorum/state/digest_orders.h"
+#include "quorum/state/gathering.h"
 #include "quorum/state/session_table.h"
-#include "quorum/writes/gathering.h"
+#include "quorum/state/state_versions.h"
+#include "quorum/writes/coming_voters.h"
 
 namespace quorate::quorum {
 
@@ -165,7 +166,7 @@ absl::Status Calls::Refusal() const {
     return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is shutting down");
   }
   if (context_.core == nullptr && !context_.damage.empty()) {
-    return MakeError(Reason::kNoLeader, Outcome::kNotApplied, health_.NoLeaderText());
+    return MakeError(Reason::kNoLeader, Outcome::kNotApplied, NoLeaderText(context_, peers_));
   }
   if (context_.core == nullptr)
     return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was not started");
@@ -175,7 +176,7 @@ absl::Status Calls::Refusal() const {
   const LeaderInfo leader = context_.core->leader();
   if (leader.id == kNoNode || leader.id == context_.options.self.id) {
     detail.reason = Reason::kNoLeader;
-    return MakeError(detail, health_.NoLeaderText());
+    return MakeError(detail, NoLeaderText(context_, peers_));
   }
   detail.reason = Reason::kNotLeader;
   detail.leader = LeaderHint{leader.id, context_.core->epoch(), DefaultEndpoint(leader)};
@@ -191,7 +192,7 @@ bool Calls::NeedsValidation(const Proposal& proposal) const {
 
 void Calls::Propose(Proposal&& proposal, ProposalDone&& done) {
   if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done));
-  if (context_.tenancy == nullptr) {
+  if (!context_.tenancy.sharing().threads) {
     const absl::Status valid = ValidateRecords(context_.options, proposal);
     return valid.ok() ? ProposeValid(std::move(proposal), std::move(done)) : std::move(done)(valid);
   }
@@ -234,8 +235,7 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, absl::Span<co
     waiter->host_version = proposal.host_version;
     if (proposal.host_version > context_.core->agreed_host_version()) peers_.AgreeOnHostVersion();
   }
-  if (refusal.ok() && context_.tenancy != nullptr)
-    refusal = context_.tenancy->AdmitProposal(waiter->bytes, proposals_.bytes());
+  if (refusal.ok()) refusal = context_.tenancy.AdmitProposal(waiter->bytes, proposals_.bytes());
   if (refusal.ok()) {
     waiter->record_count = waiter->in_session ? waiter->packed.size() : waiter->records.size();
     waiter->proposed_at = context_.Now();
@@ -268,11 +268,9 @@ absl::StatusOr<Offset> Calls::ProposeOnStrand(std::vector<std::string> records, 
 }
 
 absl::Status Calls::CheckRoom(uint64_t bytes, bool frees_space) const {
-  if (context_.tenancy != nullptr) {
-    HostResources& host = context_.tenancy->resources();
-    absl::Status own = host.AdmitToDisk(bytes, frees_space);
-    return own.ok() ? host.AdmitToVoters(context_.core->voters()) : own;
-  }
+  HostResources& host = context_.tenancy.resources();
+  if (absl::Status own = host.AdmitToDisk(bytes, frees_space); !own.ok()) return own;
+  if (absl::Status others = host.AdmitToVoters(context_.core->voters()); !others.ok()) return others;
   return context_.disk_room.Admit(log_.logged_bytes() + proposals_.queued_bytes() + bytes, frees_space);
 }
 

@@ -27,12 +27,11 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
-#include "quorum/admin/health/health.h"
-#include "quorum/admin/versions/level_gate.h"
 #include "quorum/context/engine_context.h"
+#include "quorum/context/level_gate.h"
+#include "quorum/context/peer_links.h"
 #include "quorum/flow/admission.h"
 #include "quorum/log/log_driver.h"
-#include "quorum/peer_links.h"
 #include "quorum/pending.h"
 #include "quorum/writes/batch_pace.h"
 #include "quorum/writes/group_validator.h"
@@ -80,10 +79,14 @@ class PendingCalls {
 
 class Calls {
  public:
-  Calls(EngineContext& context, PeerLinks& peers, const LevelGate& level_gate, Health& health, LogDriver& log)
-      : context_(context), peers_(peers), level_gate_(level_gate), health_(health), log_(log) {}
+  Calls(EngineContext& context, PeerLinks& peers, const LevelGate& level_gate, LogDriver& log)
+      : context_(context), peers_(peers), level_gate_(level_gate), log_(log) {}
 
   [[nodiscard]] absl::Status Refusal() const;  // OK, or the reason why leader-only calls are refused now
+  // The same for a call that any member takes.
+  [[nodiscard]] absl::Status RefusalAtAnyMember(absl::Duration timeout) const {
+    return context_.runs() && context_.fault.ok() && !context_.stopping ? CheckTimeout(timeout) : Refusal();
+  }
   void Propose(Proposal&& proposal, ProposalDone&& done);
   // The same for a proposal whose records lie in the caller's buffer.
   void Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done);
@@ -142,7 +145,6 @@ class Calls {
   EngineContext& context_;
   PeerLinks& peers_;
   const LevelGate& level_gate_;
-  Health& health_;
   LogDriver& log_;
   const VoterClocks* clocks_ = nullptr;      // null: batches get this node's wall clock
   std::pair<Epoch, int32_t> named_version_;  // the last one that this node has appended

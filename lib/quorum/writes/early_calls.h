@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -27,6 +28,14 @@ class EarlyCalls {
     return context_.core == nullptr && !context_.damage.empty() && context_.fault.ok() && !context_.stopping;
   }
   void Hold(absl::Duration timeout, size_t bytes, Resume resume);
+  // Later calls `again` with the rest of the timeout and `done`, or else `done` with an error.
+  template <typename Done, typename Again>
+  void HoldAndRepeat(absl::Duration timeout, Done done, Again again) {
+    Hold(timeout, 0,
+         [done = std::move(done), again = std::move(again)](const absl::StatusOr<absl::Duration>& left) mutable {
+           left.ok() ? again(*left, std::move(done)) : std::move(done)(left.status());
+         });
+  }
   // Resumes all calls in their order. MustWait is false by then.
   void Release();
 

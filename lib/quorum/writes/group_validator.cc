@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "quorum/admin/health/observed_problems.h"
+#include "quorum/state/apply/catch_up.h"
 #include "quorum/writes/calls.h"
 
 namespace quorate::quorum {
@@ -70,7 +70,7 @@ void GroupValidator::LookLater() {
       if (job.done && now >= job.added_at + job.proposal.timeout) std::exchange(job.done, nullptr)(ValidationIsLate());
     }
     is_watching_ = !jobs_.empty();
-    lags_ = is_watching_ && now - jobs_.front().added_at >= kPeriod;
+    context_.validation_lags = is_watching_ && now - jobs_.front().added_at >= kPeriod;
     // The lag doesn't show a hang for long, because each record that the next leader commits ends it.
     if (is_watching_ && now - std::max(ended_at_, jobs_.front().added_at) > kApplyLagMax) {
       context_.problems.Raise(MakeProblem("apply_hangs", "a call of validate doesn't return"), "validate");

@@ -28,7 +28,6 @@ class GroupValidator {
 
   void Add(Proposal proposal, Done done);
   void FailAll(const absl::Status& why);
-  [[nodiscard]] bool lags() const { return lags_; }
   // Waits for the application's call. The engine has stopped.
   void Stop() { thread_.reset(); }
 
@@ -48,7 +47,6 @@ class GroupValidator {
   size_t bytes_ = 0;
   Instant ended_at_;  // of the last call
   bool is_watching_ = false;
-  bool lags_ = false;
   std::unique_ptr<Executor> thread_;
 };
 

@@ -47,7 +47,7 @@ absl::Status CheckLeads(const EngineContext& context, Epoch epoch) {
 
 // ---- The leader's end ----
 
-bool LeaderDesk::Sender::IsNew(uint64_t message) {
+bool LeaderCallServer::Sender::IsNew(uint64_t message) {
   if (message > newest) {
     seen <<= std::min<uint64_t>(message - newest, seen.size());
     newest = message;
@@ -58,7 +58,7 @@ bool LeaderDesk::Sender::IsNew(uint64_t message) {
   return true;
 }
 
-void LeaderDesk::Receive(const SideMessage& message) {
+void LeaderCallServer::Receive(const SideMessage& message) {
   ByteReader in(message.bytes);
   const Epoch epoch(in.Take<int32_t>());
   const auto number = in.Take<uint64_t>();
@@ -88,15 +88,17 @@ void LeaderDesk::Receive(const SideMessage& message) {
   }
 }
 
-void LeaderDesk::Serve(const SidePeer& from, CallAttempt attempt, const ServedCall& call) {
-  handler_(call, [this, from, attempt](SideResult result) {
+void LeaderCallServer::Serve(const SidePeer& from, CallAttempt attempt, const ServedCall& call) {
+  Reply reply = [this, from, attempt](SideResult result) {
     const MutexLock lock(mutex_);
     finished_.push_back({from, attempt, std::move(result)});
     has_results_.store(true, std::memory_order_release);
-  });
+  };
+  const auto handler = handlers_.find(call.kind);
+  handler == handlers_.end() ? std::move(reply)(MalformedCall()) : handler->second(call, std::move(reply));
 }
 
-void LeaderDesk::SendResults(OwnResult own) {
+void LeaderCallServer::SendResults(OwnResult own) {
   if (!has_results()) return;
   std::vector<Finished> finished;
   {
@@ -235,7 +237,7 @@ void LeaderCaller::ServeHere(Instant now) {
     Pending& call = calls_.at(id);
     call.awaits_result = true;
     WakeAt(id, call, Instant::Infinite());
-    desk_.Serve({}, {id, ++call.attempts}, {call.kind, call.request, call.deadline - now, call.only_in});
+    server_.Serve({}, {id, ++call.attempts}, {call.kind, call.request, call.deadline - now, call.only_in});
   }
 }
 

@@ -3,9 +3,9 @@
 // Takes a call from any member to the leader, and its result back (docs/internals/any-member.md).
 //
 // LeaderCaller repeats a call until it has a result or its deadline has passed, so a call must bear repetition.
-// LeaderDesk is the leader's end. The leader's own calls go the same way, without messages.
+// LeaderCallServer is the leader's end. The leader's own calls go the same way, without messages.
 //
-// Use both only on the engine's strand. Any thread may call a LeaderDesk::Reply.
+// Use both only on the engine's strand. Any thread may call a LeaderCallServer::Reply.
 #ifndef QUORATE_QUORUM_WRITES_LEADER_CALLS_H_
 #define QUORATE_QUORUM_WRITES_LEADER_CALLS_H_
 
@@ -46,16 +46,17 @@ struct ServedCall {
 // The error of a call that is bound to `epoch`, or OK if this node leads that one.
 absl::Status CheckLeads(const EngineContext& context, Epoch epoch);
 
-class LeaderDesk {
+class LeaderCallServer {
  public:
   // A call of it must be followed by a turn of the strand, as each commit and each error is.
   using Reply = absl::AnyInvocable<void(SideResult) &&>;
   using Handler = absl::AnyInvocable<void(const ServedCall&, Reply)>;
   using OwnResult = absl::FunctionRef<void(CallAttempt, SideResult)>;
 
-  LeaderDesk(EngineContext& context, SideLink& link, Handler handler)
-      : context_(context), link_(link), handler_(std::move(handler)) {}
+  LeaderCallServer(EngineContext& context, SideLink& link) : context_(context), link_(link) {}
 
+  // Call it before the start.
+  void Register(CallKind kind, Handler handler) { handlers_[kind] = std::move(handler); }
   void Receive(const SideMessage& message);
   // `from` is empty for this node's own call.
   void Serve(const SidePeer& from, CallAttempt attempt, const ServedCall& call);
@@ -81,7 +82,7 @@ class LeaderDesk {
 
   EngineContext& context_;
   SideLink& link_;
-  Handler handler_;
+  std::map<CallKind, Handler> handlers_;
 
   std::map<IncarnationId, Sender> senders_;
   std::atomic<bool> has_results_{false};
@@ -93,8 +94,8 @@ class LeaderCaller {
  public:
   using Done = absl::AnyInvocable<void(SideResult) &&>;
 
-  LeaderCaller(EngineContext& context, SideLink& link, Calls& local, LeaderDesk& desk)
-      : context_(context), link_(link), local_(local), desk_(desk) {}
+  LeaderCaller(EngineContext& context, SideLink& link, Calls& local, LeaderCallServer& server)
+      : context_(context), link_(link), local_(local), server_(server) {}
 
   // `done` runs later, and may call again. An error says kNotApplied only if that holds for every attempt.
   // A call with `only_in` is served by this node in that epoch, or not at all (M-114).
@@ -108,6 +109,13 @@ class LeaderCaller {
   void Receive(const SideMessage& message);
   void OnResult(CallAttempt attempt, SideResult result);
   void PeerConnected(NodeId peer);
+  // Registers the topic for both ends.
+  void Listen() {
+    link_.Register(
+        SideTopic::kCalls,
+        [this](const SideMessage& message) { message.is_answer ? Receive(message) : server_.Receive(message); },
+        [this](NodeId peer) { PeerConnected(peer); });
+  }
   // Sends what is due, and fails what is overdue. Committed records wait `apply_wait` to be applied here.
   void Step(absl::Duration apply_wait);
   void FailAll(const absl::Status& why);
@@ -149,7 +157,7 @@ class LeaderCaller {
   EngineContext& context_;
   SideLink& link_;
   Calls& local_;
-  LeaderDesk& desk_;
+  LeaderCallServer& server_;
 
   std::map<uint64_t, Pending> calls_;
   std::set<uint64_t> unsent_;

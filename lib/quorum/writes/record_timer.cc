@@ -9,7 +9,7 @@
 #include "base/problem_kinds.h"
 #include "base/retry.h"
 #include "quorate/limits.h"
-#include "quorum/writes/refusals.h"
+#include "quorum/state/refusals.h"
 
 namespace quorate::quorum {
 namespace {
@@ -18,9 +18,8 @@ constexpr char kTimerProblem[] = "timer_failing";
 // A timer that its own record doesn't move would otherwise fill the log.
 constexpr absl::Duration kPauseAfterScheduledRecord = absl::Milliseconds(10);
 constexpr absl::Duration kPauseAfterTimerFailure = absl::Seconds(1);
-// The wait runs on the monotonic clock, and the stamping clock may jump meanwhile. A host has many idle groups.
+// The wait runs on the monotonic clock, and the stamping clock may jump meanwhile.
 constexpr absl::Duration kTimerWaitMax = absl::Milliseconds(250);
-constexpr absl::Duration kTimerWaitMaxInHost = absl::Minutes(1);
 // Many timers may share a time and need several records. So many take over ten seconds.
 constexpr int kTimerRepetitionsMax = 1000;
 constexpr int64_t kLogTimeLeadMaxMs = 60'000;
@@ -101,7 +100,7 @@ void RecordTimer::Look(Instant now) {
   } else if (failure_ == Failure::kWaiting) {
     NoteFailure(Failure::kNone);
   }
-  const absl::Duration wait_max = context_.tenancy == nullptr ? kTimerWaitMax : kTimerWaitMaxInHost;
+  const absl::Duration wait_max = context_.tenancy.IdlePeriod(kTimerWaitMax);
   look_at_ = now + absl::Ceil(std::min(left, wait_max), absl::Milliseconds(1));
 }
 

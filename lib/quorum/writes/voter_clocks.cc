@@ -21,7 +21,7 @@ constexpr int kClockRoundsAwaited = 3;
 }  // namespace
 
 // The idle groups of a host send nothing.
-bool VoterClocks::IsUsed() const { return context_.tenancy == nullptr && context_.options.may_vote; }
+bool VoterClocks::IsUsed() const { return !context_.tenancy.sharing().links && context_.options.may_vote; }
 
 bool VoterClocks::KnowsMajority() const {
   return 1 + readings_.size() >= raft::MajorityOf(context_.core->voters().size());

@@ -12,6 +12,7 @@
 #include <map>
 
 #include "base/roll.h"
+#include "quorum/context/engine_context.h"
 #include "quorum/context/side_link.h"
 
 namespace quorate::quorum {
@@ -27,6 +28,11 @@ class VoterClocks {
   [[nodiscard]] bool HoldsRecords() const;
   void Ask(NodeId peer);
   void OnTime(Instant now);
+  void Listen() {
+    link_.Register(
+        SideTopic::kClock, [this](const SideMessage& message) { Receive(message); },
+        [this](NodeId peer) { Ask(peer); });
+  }
   void Receive(const SideMessage& message);
 
  private:

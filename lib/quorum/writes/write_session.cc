@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "quorum/state/gathering.h"
 #include "quorum/writes/call_rules.h"
-#include "quorum/writes/gathering.h"
 
 namespace quorate::quorum {
 namespace {

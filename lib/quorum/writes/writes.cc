@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/writes/gathering.h"
-#include "quorum/writes/refusals.h"
+#include "quorum/state/gathering.h"
+#include "quorum/state/refusals.h"
 
 namespace quorate::quorum {
 namespace {
@@ -113,7 +113,7 @@ absl::Status Writes::Admit(const Proposal& proposal, size_t* bytes) const {
     if (absl::Status leads = CheckLeads(context_, *proposal.expected_epoch); !leads.ok()) return leads;
   }
   if (count_ < limits::kSessionWindowMax && bytes_ + *bytes <= context_.options.pending_bytes_max)
-    return context_.tenancy == nullptr ? absl::OkStatus() : context_.tenancy->AdmitProposal(*bytes, bytes_);
+    return context_.tenancy.AdmitProposal(*bytes, bytes_);
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                    absl::StrCat("the queue of writes is full: ", count_, " writes with ", bytes_,
                                 " bytes wait (limits: pending_bytes_max = ", context_.options.pending_bytes_max, ", ",

@@ -20,9 +20,9 @@
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
 #include "quorate/write_options.h"
+#include "quorum/state/gathering.h"
+#include "quorum/state/refusals.h"
 #include "quorum/writes/call_rules.h"
-#include "quorum/writes/gathering.h"
-#include "quorum/writes/refusals.h"
 
 namespace quorate::service {
 

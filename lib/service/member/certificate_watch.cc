@@ -15,7 +15,7 @@
 #include "net/tls_context.h"
 #include "quorate/quorum_host.h"
 #include "quorate/system.h"
-#include "quorum/admin/health/lead_bars.h"
+#include "quorum/context/leader_eligibility.h"
 
 namespace quorate::service {
 namespace {
@@ -124,7 +124,7 @@ absl::StatusOr<std::unique_ptr<MemberService>> WatchCertificate(const MemberServ
     return std::make_unique<CertificateWatch<QuorumNode>>(
         parts, parts.node, [node = parts.node, quorum] { return DialledHost(*node, quorum); },
         [node = parts.node](bool expired) {
-          quorum::SetLeadBar(*node, quorum::LeadBar::kCertificateExpired, expired);
+          quorum::SetIneligible(*node, quorum::Ineligibility::kCertificateExpired, expired);
         });
   } catch (const std::system_error& error) {
     return NoThreadError(error);

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 #include "quorum/state/apply/local_call.h"
-#include "quorum/writes/refusals.h"
+#include "quorum/state/refusals.h"
 
 namespace quorate::testing::simulator {
 namespace {

@@ -8,8 +8,8 @@
 #include "base/crc32c.h"
 #include "base/little_endian.h"
 #include "quorate/system.h"
-#include "quorum/state/database/database_note.h"
 #include "quorum/state/database/disk_state_machine_cast.h"
+#include "quorum/state/database_note.h"
 #include "quorum/state/snapshots/checkpoint_stream.h"
 
 namespace quorate::testing::simulator {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "quorum/admin/recovery/backup_files.h"
+#include "quorum/state/snapshots/backup_files.h"
 #include "simulator/cluster/store_recoveries.h"
 
 namespace quorate::cluster_simulator {

@@ -18,7 +18,7 @@
 #include "cluster/sharded_state/replica_failure.h"
 #include "quorate/metadata.h"
 #include "quorate/system.h"
-#include "quorum/admin/recovery/backup_files.h"
+#include "quorum/state/snapshots/backup_files.h"
 #include "quorum/state/snapshots/checkpoint_stream.h"
 #include "storage/directory_hold.h"
 #include "storage/layout.h"

@@ -1,6 +1,7 @@
 #include "quorum/admin/comparison/comparisons.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,6 +26,10 @@ constexpr absl::Duration kRoutineTimeout = absl::Hours(6);
 }  // namespace
 
 void Comparisons::Begin(absl::Duration timeout, ComparisonDone done) {
+  if (early_.MustWait())
+    return early_.HoldAndRepeat(timeout, std::move(done), std::bind_front(&Comparisons::Begin, this));
+  if (absl::Status refusal = calls_.RefusalAtAnyMember(timeout); !refusal.ok())
+    return std::move(done)(std::move(refusal));
   if (std::ranges::any_of(rounds_, [](const auto& entry) { return entry.second.purpose == Purpose::kRequest; })) {
     return std::move(done)(
         MakeError(Reason::kOverloaded, Outcome::kNotApplied, "this member is comparing the replicas already"));

@@ -18,7 +18,9 @@
 #include <utility>
 
 #include "quorate/replica_comparison.h"
-#include "quorum/admin/comparison/digest_orders.h"
+#include "quorum/state/digest_orders.h"
+#include "quorum/state/state_context.h"
+#include "quorum/writes/early_calls.h"
 #include "quorum/writes/leader_calls.h"
 
 namespace quorate::quorum {
@@ -31,8 +33,8 @@ class Comparisons {
   // OK if a majority of all voters has this member's state. Otherwise kCorruption if a voter has shown another.
   using ScreeningDone = absl::AnyInvocable<void(const absl::Status&) &&>;
 
-  Comparisons(EngineContext& context, SideLink& link, LeaderCaller& caller)
-      : context_(context), link_(link), caller_(caller) {}
+  Comparisons(StateContext& context, SideLink& link, EarlyCalls& early, const Calls& calls, LeaderCaller& caller)
+      : context_(context), link_(link), early_(early), calls_(calls), caller_(caller) {}
 
   // QuorumNode::CompareReplicas.
   void Begin(absl::Duration timeout, ComparisonDone done);
@@ -40,6 +42,9 @@ class Comparisons {
   void Screen(const std::set<NodeId>& absent, ScreeningDone done);
   // `confirmed` runs when any member's screening has found this member's state at a majority.
   void WhenConfirmed(std::function<void()> confirmed) { confirmed_ = std::move(confirmed); }
+  void Listen() {
+    link_.Register(SideTopic::kDigest, [this](const SideMessage& message) { Receive(message); });
+  }
   void Receive(const SideMessage& message);
   // Ends the screenings and what has followed from them.
   void FailRoutine(const absl::Status& why);
@@ -101,8 +106,10 @@ class Comparisons {
   // `confirm` runs on the strand, once the verdict is in force.
   void NoteVerdict(uint64_t token, Question verdict, Majority majority, Task confirm);
 
-  EngineContext& context_;
+  StateContext& context_;
   SideLink& link_;
+  EarlyCalls& early_;
+  const Calls& calls_;
   LeaderCaller& caller_;
   DigestOrders orders_;
   std::function<void()> confirmed_ = [] {};

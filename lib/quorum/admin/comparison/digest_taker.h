@@ -15,8 +15,8 @@
 
 #include "absl/status/statusor.h"
 #include "quorate/disk_state_machine.h"
-#include "quorum/admin/comparison/digest_orders.h"
-#include "quorum/state/apply/application_code.h"
+#include "quorum/state/application_code.h"
+#include "quorum/state/digest_orders.h"
 #include "quorum/state/readers/readers.h"
 
 namespace quorate::quorum {

@@ -48,10 +48,9 @@ std::set<NodeId> RoutineComparisons::AbsentVoters() const {
   for (const Voter& voter : context_.core->voters()) {
     const NodeId node = voter.key.id;
     if (node == context_.options.self.id) continue;
-    // Neither an observer nor a host's sleeping follower keeps a connection to each voter.
-    const bool is_down = context_.tenancy != nullptr ? context_.tenancy->IsHostDown(node)
-                                                     : context_.core->is_voter() && !peers_.IsConnected(node);
-    if (is_down || NeedsCopy(node)) absent.insert(node);
+    // An observer keeps no connection to each voter.
+    const bool is_up = context_.tenancy.IsUp(node, !context_.core->is_voter() || peers_.IsConnected(node));
+    if (!is_up || NeedsCopy(node)) absent.insert(node);
   }
   return absent;
 }

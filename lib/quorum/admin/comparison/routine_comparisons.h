@@ -16,7 +16,7 @@
 
 #include "quorum/admin/comparison/comparisons.h"
 #include "quorum/context/engine_context.h"
-#include "quorum/peer_links.h"
+#include "quorum/context/peer_links.h"
 
 namespace quorate::quorum {
 

@@ -9,7 +9,6 @@
 #include "base/last_copy.h"
 #include "base/problem_kinds.h"
 #include "quorate/limits.h"
-#include "quorum/engine.h"
 #include "quorum/state/database/database.h"
 #include "storage/layout.h"
 
@@ -40,8 +39,9 @@ absl::Status CheckSoundSurvivor(FileSystem* files, const std::string& directory)
                                 verdict));
 }
 
-absl::Status Soundness::Open(Engine* engine, Database* database) {
-  engine_ = engine;
+absl::Status Soundness::Open(ProblemList* problems, std::function<void(StateFlaw)> set_flaw, Database* database) {
+  problems_ = problems;
+  set_flaw_ = std::move(set_flaw);
   database_ = database;
   if (!has_directory()) return absl::OkStatus();
   const absl::StatusOr<std::string> text =
@@ -86,7 +86,7 @@ void Soundness::Replaced(Offset offset) {
   judged_at_ = offset;
   verdict_ = {};
   probed_ = absl::OkStatus();
-  engine_->problems().Clear("replica_differs");
+  problems_->Clear("replica_differs");
   Publish();
 }
 
@@ -111,14 +111,14 @@ absl::Status Soundness::CheckGivesCopies() const {
 void Soundness::Publish() {
   StateFlaw flaw = Damage().empty() ? StateFlaw::kNone : StateFlaw::kDamaged;
   if (!verdict_.difference.empty()) flaw = StateFlaw::kDiffers;
-  engine_->SetFlaw(flaw);
+  set_flaw_(flaw);
   if (database_ != nullptr) database_->SetMarks({differs(), !verdict_.damage.empty()});
   // The next probe or verdict tries again.
   const absl::Status kept = Store();
   const std::string remark = kept.ok() ? "" : absl::StrCat("; a restart would forget that: ", kept.message());
   const auto report = [&](const char* kind, const std::string& cause, const std::string& remedy) {
-    if (cause.empty()) return engine_->problems().Clear(kind);
-    engine_->problems().Raise(MakeProblem(kind, cause + remark, remedy + HowToOverrule()));
+    if (cause.empty()) return problems_->Clear(kind);
+    problems_->Raise(MakeProblem(kind, cause + remark, remedy + HowToOverrule()));
   };
   report("replica_unsound", verdict_.difference,
          "If this member's release computes its digest in another way than the others', its state may be right: give "

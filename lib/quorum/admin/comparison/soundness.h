@@ -8,13 +8,14 @@
 #ifndef QUORATE_QUORUM_ADMIN_COMPARISON_SOUNDNESS_H_
 #define QUORATE_QUORUM_ADMIN_COMPARISON_SOUNDNESS_H_
 
+#include <functional>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "quorate/file_system.h"
 #include "quorum/context/engine_context.h"
-#include "quorum/state/database/database_note.h"
+#include "quorum/state/database_note.h"
 
 namespace quorate::quorum {
 
@@ -25,7 +26,6 @@ inline constexpr absl::string_view kVerdictFile = "unsound";
 absl::Status CheckSoundSurvivor(FileSystem* files, const std::string& directory);
 
 class Database;
-class Engine;
 
 class Soundness {
  public:
@@ -33,7 +33,8 @@ class Soundness {
   // a directory, the owner keeps it in the snapshots.
   Soundness(FileSystem* files, std::string directory) : files_(files), directory_(std::move(directory)) {}
 
-  absl::Status Open(Engine* engine, Database* database);  // `database` may be null
+  // `database` may be null. `set_flaw` gets each verdict.
+  absl::Status Open(ProblemList* problems, std::function<void(StateFlaw)> set_flaw, Database* database);
   // Takes over the verdict that the state carries.
   void Inherit(StateMarks marks);
   [[nodiscard]] bool has_directory() const { return files_ != nullptr && !directory_.empty(); }
@@ -61,7 +62,8 @@ class Soundness {
 
   FileSystem* const files_;
   const std::string directory_;
-  Engine* engine_ = nullptr;
+  ProblemList* problems_ = nullptr;
+  std::function<void(StateFlaw)> set_flaw_;
   Database* database_ = nullptr;
   Verdict verdict_;
   Verdict stored_;

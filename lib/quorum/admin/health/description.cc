@@ -8,7 +8,7 @@
 namespace quorate::quorum {
 namespace {
 
-void DescribeReplicas(const EngineContext& context, QuorumDescription* out) {
+void DescribeReplicas(const StateContext& context, QuorumDescription* out) {
   const Instant now = context.Now();
   const absl::Time wall = context.dependencies.clock->WallNow();
   auto to_wall = [&](const std::optional<Instant>& when) {
@@ -42,7 +42,7 @@ void DescribeReplicas(const EngineContext& context, QuorumDescription* out) {
 
 }  // namespace
 
-QuorumDescription DescribeQuorum(const EngineContext& context, const CommitFeed& feed) {
+QuorumDescription DescribeQuorum(const StateContext& context, const CommitFeed& feed) {
   QuorumDescription out;
   out.cluster_id = context.options.cluster_id;
   out.self = context.options.self;

@@ -6,12 +6,12 @@
 #ifndef QUORATE_QUORUM_ADMIN_HEALTH_DESCRIPTION_H_
 #define QUORATE_QUORUM_ADMIN_HEALTH_DESCRIPTION_H_
 
-#include "quorum/context/engine_context.h"
 #include "quorum/state/apply/commit_feed.h"
+#include "quorum/state/state_context.h"
 
 namespace quorate::quorum {
 
-QuorumDescription DescribeQuorum(const EngineContext& context, const CommitFeed& feed);
+QuorumDescription DescribeQuorum(const StateContext& context, const CommitFeed& feed);
 
 }  // namespace quorate::quorum
 

@@ -8,41 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/voter_check.h"
+#include "quorum/context/no_leader_text.h"
 
 namespace quorate::quorum {
-
-std::string Health::NoLeaderText() const {
-  if (context_.core == nullptr && !context_.damage.empty()) return "no leader is known: " + context_.damage;
-  if (context_.core == nullptr) return "no leader is known: this node hasn't opened its log yet";
-  const std::vector<Voter>& voters = context_.core->voters();
-  if (voters.empty()) {
-    return absl::StrCat("no leader is known: node ", context_.options.self.id.value(),
-                        " has not heard from any voter yet; it looks for them at its bootstrap servers");
-  }
-  const auto reachable = std::count_if(voters.begin(), voters.end(), [this](const Voter& voter) {
-    return voter.key.id == context_.options.self.id || peers_.IsConnected(voter.key.id);
-  });
-  std::string missing = context_.core->missing_records();
-  for (const HealthProblem& problem : context_.problems.List()) {
-    if (problem.kind == "listens_elsewhere") absl::StrAppend(&missing, missing.empty() ? "" : "; ", problem.message);
-  }
-  const bool leads = context_.core->role() == ReplicaRole::kLeader;
-  return absl::StrCat(leads ? "the leader isn't ready" : "no leader is known", ": node ",
-                      context_.options.self.id.value(), " (", ToString(context_.core->role()), ", epoch ",
-                      context_.core->epoch().value(), ") reaches ", reachable, " of ", voters.size(),
-                      " voters, a majority is ", voters.size() / 2 + 1, DiskText(), missing.empty() ? "" : "; ",
-                      missing, leads ? "; a new leader must first commit and apply its whole log" : "");
-}
-
-std::string Health::DiskText() const {
-  const std::optional<Instant> since = context_.core->disk_waits_since();
-  if (context_.stopped || !since.has_value() || context_.Now() - *since < context_.options.timeouts.disk_stall)
-    return "";
-  const std::string place = context_.dependencies.log->place();
-  return absl::StrCat("; its disk", place.empty() ? "" : absl::StrCat(" (", place, ")"),
-                      " has been stuck in one write for ",
-                      absl::FormatDuration(absl::Trunc(context_.Now() - *since, absl::Milliseconds(1))));
-}
 
 void Health::WatchLeaderless(const Leadership& before) {
   if (!context_.fault.ok() || context_.stopping) return;
@@ -54,8 +22,8 @@ void Health::WatchLeaderless(const Leadership& before) {
     if (has_just_started && context_.owner == QuorumOwner::kMember)
       warn_of_start_at_ = context_.Now() + absl::Seconds(3);
     context_.Log(has_just_started ? LogLevel::kInfo : LogLevel::kWarning, "raft",
-                 absl::StrCat("event=no_leader epoch=", context_.core->epoch().value(), " cause=\"", NoLeaderText(),
-                              "\"", lasts));
+                 absl::StrCat("event=no_leader epoch=", context_.core->epoch().value(), " cause=\"",
+                              NoLeaderText(context_, peers_), "\"", lasts));
   };
   leaderless_.Holds(context_.Now(), say, changed ? 1 : 0);
   if (context_.Now() < warn_of_start_at_) return;

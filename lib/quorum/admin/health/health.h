@@ -12,7 +12,7 @@
 
 #include "base/lasting_condition.h"
 #include "quorum/context/engine_context.h"
-#include "quorum/peer_links.h"
+#include "quorum/context/peer_links.h"
 
 namespace quorate::quorum {
 
@@ -20,8 +20,6 @@ class Health {
  public:
   Health(EngineContext& context, PeerLinks& peers) : context_(context), peers_(peers) {}
 
-  // Explains why no leader can serve a request: "no leader is known: …", or "the leader isn't ready: …" on the leader.
-  [[nodiscard]] std::string NoLeaderText() const;
   // Logs that no leader is known. `before` holds the previous epoch and its leader, if there was one.
   void WatchLeaderless(const Leadership& before);
   void WatchDisk();
@@ -33,7 +31,6 @@ class Health {
   void AfterEvents();
 
  private:
-  [[nodiscard]] std::string DiskText() const;
   void WatchVoters();
 
   EngineContext& context_;

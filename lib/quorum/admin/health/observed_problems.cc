@@ -9,14 +9,15 @@
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
 #include "base/recent_problems.h"
-#include "quorum/admin/versions/state_versions.h"
+#include "quorum/context/no_leader_text.h"
+#include "quorum/state/state_versions.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
 namespace {
 
 // For this long, a voter may trail the leader.
-absl::Duration OrdinaryLagMax(const EngineContext& context) {
+absl::Duration OrdinaryLagMax(const StateContext& context) {
   return std::max(absl::Seconds(5), 4 * context.options.timeouts.fetch);
 }
 
@@ -31,8 +32,9 @@ std::optional<HealthProblem> FindMissingStep(const ObservedMember& member) {
   const QuorumOwner owner = member.context.owner;
   // A member looks for the leader only after the repair of its start.
   if (member.context.core == nullptr && !member.context.damage.empty())
-    return MakeProblem("no_leader/repair", member.health.NoLeaderText());
-  if (member.quorum.leader == kNoNode) return MakeProblem(owner, "no_leader", member.health.NoLeaderText());
+    return MakeProblem("no_leader/repair", NoLeaderText(member.context, member.peers));
+  if (member.quorum.leader == kNoNode)
+    return MakeProblem(owner, "no_leader", NoLeaderText(member.context, member.peers));
   std::string backlog = member.catch_up.Describe();
   if (!member.quorum.not_ready.empty() && !IsRemovedBroker(member)) {
     return MakeProblem(owner, "not_voting",
@@ -56,7 +58,7 @@ void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* p
     problems->push_back(
         MakeProblem("apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age) + cause));
   } else if (const absl::Duration lag = std::max(member.catch_up.Lag(), call_age); lag > kApplyLagMax) {
-    if (member.context.tenancy != nullptr && quorum.apply_age > kApplyLagMax) {
+    if (member.context.tenancy.sharing().threads && quorum.apply_age > kApplyLagMax) {
       problems->push_back(MakeProblem("apply_hangs", "its state machine has applied none of the waiting records for " +
                                                          text(quorum.apply_age) + cause));
     } else {
@@ -87,13 +89,12 @@ void ObserveLogSize(const ObservedMember& member, std::vector<HealthProblem>* pr
 
 bool ReachesVoter(const ObservedMember& member, NodeId voter) {
   // A host's sleeping followers don't talk to each other, so only the leader hears that a closed replica is back.
-  const Tenancy* const host = member.context.tenancy;
-  if (host != nullptr && member.quorum.role == ReplicaRole::kFollower) return !host->IsHostDown(voter);
-  return member.peers.IsConnected(voter);
+  const bool is_connected = member.peers.IsConnected(voter);
+  return member.quorum.role == ReplicaRole::kFollower ? member.context.tenancy.IsUp(voter, is_connected) : is_connected;
 }
 
 bool TrailsLeader(const ObservedMember& member, const ReplicaStatus& voter) {
-  const EngineContext& context = member.context;
+  const StateContext& context = member.context;
   if (context.dependencies.clock->WallNow() - voter.last_caught_up > OrdinaryLagMax(context)) return true;
   return std::ranges::any_of(context.core->Progress(), [&](const raft::ReplicaProgress& replica) {
     return replica.key == voter.key && member.lag.IsBehind(replica);
@@ -116,7 +117,7 @@ void ObserveOtherVoters(const ObservedMember& member, std::vector<HealthProblem>
 
 // A member has no seat between the removal of its lost disk and the addition of its new one, nor after a recovery.
 // A list with directories was stored at the founding, and says nothing about today's wish.
-void ObserveEmptySeats(const EngineContext& context, std::vector<HealthProblem>* problems) {
+void ObserveEmptySeats(const StateContext& context, std::vector<HealthProblem>* problems) {
   const raft::VoterSet voters(context.core->VotersAsOf(context.core->log_end().end));
   std::set<NodeId> wanted;
   for (const ReplicaKey& replaced : voters.notes().replaced) {
@@ -157,7 +158,7 @@ std::vector<HealthProblem> ObserveProblems(const ObservedMember& member) {
   if (!member.quorum.is_voter) return problems;
   ObserveOtherVoters(member, &problems);
   // A replica that catches up passes through voter sets that have ended long ago. A host counts its groups' voters.
-  if (!step.has_value() && member.context.tenancy == nullptr) ObserveEmptySeats(member.context, &problems);
+  if (!step.has_value() && !member.context.tenancy.sharing().placement) ObserveEmptySeats(member.context, &problems);
   return problems;
 }
 

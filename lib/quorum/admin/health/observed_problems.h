@@ -9,21 +9,19 @@
 #include <vector>
 
 #include "quorate/health.h"
-#include "quorum/admin/health/health.h"
 #include "quorum/admin/membership/roll_call.h"
-#include "quorum/context/engine_context.h"
+#include "quorum/context/peer_links.h"
 #include "quorum/flow/lag.h"
-#include "quorum/peer_links.h"
 #include "quorum/snapshot_schedule.h"
 #include "quorum/state/apply/catch_up.h"
+#include "quorum/state/state_context.h"
 
 namespace quorate::quorum {
 
 struct ObservedMember {
-  const EngineContext& context;
+  const StateContext& context;
   const QuorumDescription& quorum;  // its `not_ready` has only the core's reason
   const PeerLinks& peers;
-  const Health& health;
   const CatchUp& catch_up;
   const RollCall& roll_call;
   const Lag& lag;

@@ -7,14 +7,14 @@
 #ifndef QUORATE_QUORUM_ADMIN_MEMBERSHIP_MEMBER_SURVEY_H_
 #define QUORATE_QUORUM_ADMIN_MEMBERSHIP_MEMBER_SURVEY_H_
 
-#include "quorum/admin/membership/members.h"
-#include "quorum/context/engine_context.h"
+#include "quorum/state/members.h"
+#include "quorum/state/state_context.h"
 
 namespace quorate::quorum {
 
 class MemberSurvey {
  public:
-  explicit MemberSurvey(EngineContext& context) : context_(context) {}
+  explicit MemberSurvey(StateContext& context) : context_(context) {}
 
   void Enable() { enabled_ = true; }
   void AfterEvents();
@@ -24,7 +24,7 @@ class MemberSurvey {
   bool SurveyVoters();
   bool SurveyFollowers();
 
-  EngineContext& context_;
+  StateContext& context_;
 
   bool enabled_ = false;
   bool resting_ = false;  // the followers were looked at a moment ago

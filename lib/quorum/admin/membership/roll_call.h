@@ -13,8 +13,8 @@
 
 #include "base/roll.h"
 #include "quorum/context/engine_context.h"
+#include "quorum/context/peer_links.h"
 #include "quorum/context/side_link.h"
-#include "quorum/peer_links.h"
 
 namespace quorate::quorum {
 
@@ -23,7 +23,10 @@ class RollCall {
   RollCall(EngineContext& context, PeerLinks& peers, SideLink& link) : context_(context), peers_(peers), link_(link) {}
 
   // Call it before the start.
-  void AnswerWith(std::function<std::vector<HealthProblem>()> own) { own_ = std::move(own); }
+  void AnswerWith(std::function<std::vector<HealthProblem>()> own) {
+    own_ = std::move(own);
+    link_.Register(SideTopic::kRoll, [this](const SideMessage& message) { Receive(message); });
+  }
 
   RollResult Call();
   void AskForClocks();

@@ -73,7 +73,38 @@ absl::StatusOr<ReplicaKey> FindVoterToRemove(const raft::EngineCore& core, NodeI
   return RefuseMove(Reason::kVoterNotFound, "there is no voter ", id.value());
 }
 
-void WantedVoters::Serve(absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply) {
+void WantedVoters::Listen(LeaderCallServer& server) {
+  server.Register(CallKind::kSetVoters, [this](const ServedCall& call, LeaderCallServer::Reply reply) {
+    Serve(call.request, call.timeout, std::move(reply));
+  });
+}
+
+void WantedVoters::SetVoters(std::vector<Voter> voters, VoterChangeOptions options, CallDone done) {
+  if (early_.MustWait()) {
+    return early_.HoldAndRepeat(options.timeout, std::move(done),
+                                [this, voters, options](absl::Duration left, CallDone end) mutable {
+                                  options.timeout = left;
+                                  SetVoters(voters, options, std::move(end));
+                                });
+  }
+  if (absl::Status refusal = calls_.RefusalAtAnyMember(options.timeout); !refusal.ok())
+    return std::move(done)(std::move(refusal));
+  absl::StatusOr<std::string> request = EncodeSetVotersCall(std::move(voters), options.dry_run);
+  if (!request.ok()) return std::move(done)(request.status());
+  caller_.Call(CallKind::kSetVoters, *std::move(request), context_.Now() + options.timeout,
+               [done = std::move(done)](const SideResult& result) mutable { std::move(done)(result.status()); });
+}
+
+void WantedVoters::RemoveVoter(ReplicaKey key, VoterChangeOptions options, CallDone done) {
+  if (key.directory.is_zero() && key.id > kNoNode && calls_.Refusal().ok()) {
+    const absl::StatusOr<ReplicaKey> found = FindVoterToRemove(*context_.core, key.id);
+    if (!found.ok()) return std::move(done)(found.status());
+    key = *found;
+  }
+  calls_.ChangeVoters({VoterChange::Kind::kRemove, {key, {}}}, options, std::move(done));
+}
+
+void WantedVoters::Serve(absl::string_view request, absl::Duration timeout, LeaderCallServer::Reply reply) {
   ByteReader in(request);
   const bool dry_run = in.Take<uint8_t>() != 0;
   const absl::StatusOr<raft::ControlRecord> record = raft::DecodeControlRecord(TakeSized(&in));
@@ -236,7 +267,8 @@ void WantedVoters::Continue(Move move, absl::Status last) {
 void WantedVoters::OnTime(Instant now) {
   // A host's groups move, and a node with auto_join needs no list.
   const QuorumOptions& options = context_.options;
-  if (now < next_report_ || context_.tenancy != nullptr || options.auto_join || options.initial_voters.empty()) return;
+  if (now < next_report_ || context_.tenancy.sharing().placement || options.auto_join || options.initial_voters.empty())
+    return;
   next_report_ = now + kOutdatedListCheckPeriod;
   const raft::VoterSet voters = LatestVoterSet(*context_.core);
   if (!voters.notes().is_closed) return context_.problems.Clear("members_outdated");

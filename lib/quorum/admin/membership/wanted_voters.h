@@ -1,8 +1,8 @@
 // File: quorum/admin/membership/wanted_voters.h
 //
-// The leader's part of QuorumNode::SetVoters: it moves the voter set to a wanted list, by the core's single changes
-// (voter_plan.h). Each step follows from the present set alone, so the next leader continues when the caller repeats
-// the call.
+// QuorumNode::SetVoters. Any member passes the call to the leader, which moves the voter set to a wanted list, by the
+// core's single changes (voter_plan.h). Each step follows from the present set alone, so the next leader continues when
+// the caller repeats the call.
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_ADMIN_MEMBERSHIP_WANTED_VOTERS_H_
@@ -17,6 +17,7 @@
 
 #include "quorum/admin/membership/voter_plan.h"
 #include "quorum/flow/lag.h"
+#include "quorum/writes/early_calls.h"
 #include "quorum/writes/leader_calls.h"
 
 namespace quorate::quorum {
@@ -29,9 +30,14 @@ absl::StatusOr<ReplicaKey> FindVoterToRemove(const raft::EngineCore& core, NodeI
 
 class WantedVoters {
  public:
-  WantedVoters(EngineContext& context, Calls& calls, Lag& lag) : context_(context), calls_(calls), lag_(lag) {}
+  WantedVoters(EngineContext& context, EarlyCalls& early, Calls& calls, Lag& lag, LeaderCaller& caller)
+      : context_(context), early_(early), calls_(calls), lag_(lag), caller_(caller) {}
 
-  void Serve(absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply);
+  // Call it before the start.
+  void Listen(LeaderCallServer& server);
+  void SetVoters(std::vector<Voter> voters, VoterChangeOptions options, CallDone done);
+  // Accepts a key without a directory.
+  void RemoveVoter(ReplicaKey key, VoterChangeOptions options, CallDone done);
   // Reports initial voters that SetVoters has outdated.
   void OnTime(Instant now);
 
@@ -41,7 +47,7 @@ class WantedVoters {
     bool dry_run;
     Epoch epoch;
     Instant deadline;
-    LeaderDesk::Reply reply;
+    LeaderCallServer::Reply reply;
     bool has_begun = false;   // it may have changed the log
     Instant changed_at = {};  // only a later fetch shows that a replica answers now
     Offset goal = kNoOffset;  // what was committed when the move began
@@ -49,6 +55,7 @@ class WantedVoters {
     std::map<ReplicaKey, Instant> keeps_up_since = {};
   };
 
+  void Serve(absl::string_view request, absl::Duration timeout, LeaderCallServer::Reply reply);
   void Step(Move move);
   // Takes the next step after a pause, unless `last` ends the move.
   void Continue(Move move, absl::Status last);
@@ -59,8 +66,10 @@ class WantedVoters {
   [[nodiscard]] std::optional<ReplicaKey> FindFetching(const ReplicaKey& key) const;
 
   EngineContext& context_;
+  EarlyCalls& early_;
   Calls& calls_;
   Lag& lag_;
+  LeaderCaller& caller_;
   std::weak_ptr<const std::vector<Voter>> wanted_;  // of the moves under way
   Instant next_report_;
 };

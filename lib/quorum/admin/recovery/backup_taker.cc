@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
 #include "quorate/system.h"
-#include "quorum/log/disk_room.h"
+#include "quorum/context/disk_room.h"
 
 namespace quorate::quorum {
 

@@ -13,8 +13,8 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "quorum/admin/recovery/backup_files.h"
-#include "quorum/context/engine_context.h"
+#include "quorum/state/commit_sink.h"
+#include "quorum/state/snapshots/backup_files.h"
 
 namespace quorate::quorum {
 

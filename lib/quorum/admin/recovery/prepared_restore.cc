@@ -8,7 +8,7 @@
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/admin/recovery/backup_files.h"
+#include "quorum/state/snapshots/backup_files.h"
 #include "quorum/state/snapshots/checkpoint_stream.h"
 #include "storage/file_snapshot_store.h"
 #include "storage/layout.h"

@@ -12,11 +12,10 @@
 
 #include "base/recognizable.h"
 #include "quorate/backup.h"
+#include "quorum/log/directory_role.h"
 #include "quorum/snapshot_file.h"
 
 namespace quorate::quorum {
-
-inline constexpr absl::string_view kRestoreFolder = "pending-restore";
 
 // The snapshot store of a host's group. Its backup comes from another group, because a restored topic has a new id.
 class GroupSnapshotStore : public Recognizable<GroupSnapshotStore, SnapshotStore> {

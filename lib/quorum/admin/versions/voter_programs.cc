@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
+#include "quorum/writes/coming_voters.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
@@ -17,32 +18,12 @@ constexpr absl::Duration kMigrationRoomPeriod = absl::Seconds(1);
 constexpr size_t kRememberedRefusalsMax = 4096;
 
 // Whether a new quorum has neither tables from its program, nor restored or existing data.
-bool LacksFirstSchema(const EngineContext& context, const OwnProgram& program, const StateVersions& versions) {
+bool LacksFirstSchema(const StateContext& context, const OwnProgram& program, const StateVersions& versions) {
   if (versions.migrations > 0 || program.migrations() == 0 || program.works_unmigrated()) return false;
   return !raft::VoterSet(context.core->VotersAsOf(context.core->log_end().end)).notes().state_precedes_log;
 }
 
 }  // namespace
-
-std::set<NodeId> ComingVoters(const EngineContext& context) {
-  const raft::EngineCore& core = *context.core;
-  const raft::VoterSet voters(core.VotersAsOf(core.log_end().end));
-  const bool is_group = context.tenancy != nullptr;
-  std::set<NodeId> coming;
-  for (const ReplicaKey& replaced : voters.notes().replaced) {
-    // A group's seat may have gone to another host.
-    if (!is_group && voters.KeepsSeatFor(replaced.id)) coming.insert(replaced.id);
-  }
-  for (const raft::ReplicaProgress& replica : core.Progress()) {
-    const bool is_listed = std::ranges::any_of(context.options.initial_voters,
-                                               [&](const Voter& listed) { return listed.key.id == replica.key.id; });
-    const bool may_join = is_group || (is_listed && !voters.notes().is_closed);
-    if (may_join && !voters.WasRemoved(replica.key) && replica.last_fetch > context.Now() + -kProgramAnswerLife)
-      coming.insert(replica.key.id);
-  }
-  for (const Voter& voter : core.voters()) coming.erase(voter.key.id);
-  return coming;
-}
 
 // ---- This member ----
 
@@ -250,8 +231,7 @@ VoterPrograms::Stance VoterPrograms::StanceOf(NodeId peer) const {
   const auto found = answers_.find(peer);
   if (found == answers_.end() || found->second.migration != next()) return Stance::kUnknown;
   const Answer& answer = found->second;
-  // A host has a link to an observer's host, but its group has no connection to the observer.
-  const bool is_up = context_.tenancy == nullptr ? peers_.IsConnected(peer) : !context_.tenancy->IsHostDown(peer);
+  const bool is_up = context_.tenancy.IsUp(peer, peers_.IsConnected(peer));
   const bool is_fresh = is_up && answer.asked_at > context_.Now() + -kProgramAnswerLife;
   return is_fresh || answer.stance != Stance::kHas ? answer.stance : Stance::kUnknown;
 }

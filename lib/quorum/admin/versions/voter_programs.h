@@ -16,18 +16,18 @@
 #include <set>
 #include <string>
 
-#include "quorum/admin/versions/state_versions.h"
+#include "quorum/context/peer_links.h"
 #include "quorum/context/side_link.h"
 #include "quorum/state/apply/commit_feed.h"
+#include "quorum/state/state_context.h"
+#include "quorum/state/state_versions.h"
+#include "quorum/writes/calls.h"
 
 namespace quorate::quorum {
 
-// On a leader: the nodes that are about to get a seat, such as one whose disk was replaced in the middle of a roll.
-std::set<NodeId> ComingVoters(const EngineContext& context);
-
 class VoterPrograms {
  public:
-  VoterPrograms(EngineContext& context, PeerLinks& peers, SideLink& link, Calls& calls, const CommitFeed& feed)
+  VoterPrograms(StateContext& context, PeerLinks& peers, SideLink& link, Calls& calls, const CommitFeed& feed)
       : context_(context), peers_(peers), link_(link), calls_(calls), feed_(feed) {}
 
   // Before the core starts. The program outlives the engine. `shorten_log` takes a snapshot, and trims up to it.
@@ -37,6 +37,11 @@ class VoterPrograms {
   void NoteRoom(int32_t migration, const std::string& lack);
   // It precedes the report that those records are applied.
   void Note(VersionsReport report);
+  void Listen() {
+    link_.Register(
+        SideTopic::kProgram, [this](const SideMessage& message) { Receive(message); },
+        [this](NodeId peer) { OnConnected(peer); });
+  }
   void Receive(const SideMessage& message);
   void OnConnected(NodeId peer);
   void AfterEvents() {
@@ -89,7 +94,7 @@ class VoterPrograms {
   void ReportProblems();
   void ReportOtherSettings();
 
-  EngineContext& context_;
+  StateContext& context_;
   PeerLinks& peers_;
   SideLink& link_;
   Calls& calls_;

@@ -9,9 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/admin/comparison/digest_orders.h"
-#include "quorum/writes/gathering.h"
-#include "quorum/writes/refusals.h"
+#include "quorum/state/digest_orders.h"
+#include "quorum/state/gathering.h"
+#include "quorum/state/refusals.h"
 #include "raft/control_records.h"
 
 namespace quorate::quorum {

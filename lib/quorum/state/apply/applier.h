@@ -20,13 +20,13 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "quorate/state_machine.h"
-#include "quorum/admin/versions/state_versions.h"
-#include "quorum/context/engine_context.h"
-#include "quorum/state/apply/application_code.h"
+#include "quorum/state/application_code.h"
 #include "quorum/state/apply/apply_call_size.h"
+#include "quorum/state/commit_sink.h"
 #include "quorum/state/database/database.h"
 #include "quorum/state/database/note_budget.h"
 #include "quorum/state/session_table.h"
+#include "quorum/state/state_versions.h"
 
 namespace quorate::quorum {
 

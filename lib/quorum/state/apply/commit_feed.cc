@@ -25,8 +25,7 @@ constexpr uint64_t kTailStepBytes = 256u << 10;
 // A leader's records were admitted to its host's memory as proposals. A follower's come unasked, so on a host that is
 // short of memory they wait in the log for their turn.
 bool CommitFeed::IsRationed() const {
-  return context_.tenancy != nullptr && context_.tenancy->is_short_of_memory() &&
-         context_.core->role() != ReplicaRole::kLeader;
+  return context_.tenancy.is_short_of_memory() && context_.core->role() != ReplicaRole::kLeader;
 }
 
 void CommitFeed::EndReplay() {
@@ -40,7 +39,7 @@ bool CommitFeed::MayRest() const {
   if (core.role() != ReplicaRole::kFollower || context_.stopping) return false;
   const Offset committed = core.high_watermark();
   return handed_out_ < committed && committed < core.log_end().end && committed - handed_out_ < kRestingRecordsMax &&
-         calls_.reads().NextDeadline().is_infinite() && context_.Now() < handed_out_at_ + kSinkRest;
+         context_.Now() < handed_out_at_ + kSinkRest;
 }
 
 void CommitFeed::FeedSink(bool is_awaited) {
@@ -54,7 +53,7 @@ void CommitFeed::FeedSink(bool is_awaited) {
     std::vector<Batch> batches = context_.core->ReadTail(handed_out_, kChunkBytes);
     if (batches.empty() || IsRationed()) {
       // A host's group reads one chunk at a time, so that a stuck one keeps little of the memory.
-      const bool may_read = context_.tenancy == nullptr || chunks_in_flight_ == 0;
+      const bool may_read = !context_.tenancy.sharing().memory || chunks_in_flight_ == 0;
       if (may_read && context_.turns.Take(Work::kReplay)) ReadCommittedFromLog();
       break;
     }
@@ -72,7 +71,8 @@ void CommitFeed::TrimTail() {
   bytes_at_trim_ = handed_out_bytes_;
   Offset end = std::min(std::exchange(handed_out_at_trim_, handed_out_), handed_out_);
   raft::EngineCore& core = *context_.core;
-  if (context_.options.tail_cache_bytes != default_bytes || core.voters().size() < 2 || context_.tenancy != nullptr)
+  if (context_.options.tail_cache_bytes != default_bytes || core.voters().size() < 2 ||
+      context_.tenancy.sharing().memory)
     return;
   const Instant fetched_since = context_.Now() + -context_.options.timeouts.fetch;
   for (const raft::ReplicaProgress& replica : core.Progress()) {
@@ -102,7 +102,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
   chunk_bytes_[static_cast<size_t>(chunks_in_flight_)] = bytes;
   if (replays_ && chunks_in_flight_ == 0) context_.turns.Resize(Work::kReplay, bytes);
   auto batch = chunk.batches.begin();
-  std::vector<ProposalWaiterPtr> waiters = calls_.proposals().CommitBelow(chunk.end());
+  std::vector<ProposalWaiterPtr> waiters = proposals_.CommitBelow(chunk.end());
   chunk.proposals.reserve(waiters.size());
   const Instant now = context_.Now();
   for (ProposalWaiterPtr& waiter : waiters) {
@@ -143,7 +143,7 @@ void CommitFeed::ReadCommittedFromLog() {
       batches.ok() ? HandOut(*std::move(batches), committed) : context_.halt(batches.status());
     });
   };
-  const size_t bytes_max = context_.tenancy == nullptr ? kChunkBytes : context_.tenancy->resources().ReplayBytesMax();
+  const size_t bytes_max = context_.tenancy.resources().ReplayBytesMax();
   context_.dependencies.log->Read(handed_out_, bytes_max, std::move(read));
 }
 
@@ -151,7 +151,7 @@ void CommitFeed::Rewind() {
   ++feed_generation_;
   reading_committed_ = false;
   handed_out_ = applied_end_ = reached_ = Offset(0);
-  calls_.LogReplaced();
+  on_log_replaced_();
   rewound_chunks_ = chunks_in_flight_;
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
 }
@@ -172,7 +172,7 @@ void CommitFeed::Applied(Offset end) {
   applied_end_ = end;
   --chunks_in_flight_;
   apply_moved_at_ = context_.Now();
-  calls_.proposals().AppliedBelow(end);
+  proposals_.AppliedBelow(end);
   if (context_.dependencies.observer != nullptr) context_.dependencies.observer->OnApplied(end, /*loaded=*/false);
 }
 
@@ -234,7 +234,7 @@ void CommitFeed::Install(LogPosition snapshot) {
   handed_out_ = snapshot.end;
   context_.snapshots->CancelWrite();
   snapshot_schedule_.Replaced(context_.Now());
-  calls_.LogReplaced();
+  on_log_replaced_();
   load_ = snapshot;
   if (!loading_) LoadNewest();
 }

@@ -13,23 +13,29 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
-#include "quorum/context/engine_context.h"
+#include "quorum/pending.h"
 #include "quorum/snapshot_schedule.h"
-#include "quorum/writes/calls.h"
+#include "quorum/state/state_context.h"
 
 namespace quorate::quorum {
 
 class CommitFeed {
  public:
-  CommitFeed(EngineContext& context, SnapshotSchedule& snapshot_schedule, Calls& calls)
-      : context_(context), snapshot_schedule_(snapshot_schedule), calls_(calls) {}
+  // `on_log_replaced` runs when the sink won't get the records that it still lacks.
+  CommitFeed(StateContext& context, SnapshotSchedule& snapshot_schedule, PendingProposals& proposals,
+             absl::AnyInvocable<void()> on_log_replaced)
+      : context_(context),
+        snapshot_schedule_(snapshot_schedule),
+        proposals_(proposals),
+        on_log_replaced_(std::move(on_log_replaced)) {}
 
   // For a sink that wakes a thread for each chunk. In a row of small commits, a follower then passes several at once.
   void SpareWakeUps() { spares_wake_ups_ = true; }
-  // `is_awaited`: a write at this member waits for the state machine.
+  // `is_awaited`: a write or a read at this member waits for the state machine.
   void FeedSink(bool is_awaited);
   [[nodiscard]] Instant NextDeadline() const { return std::min(ApplyStallDeadline(), rest_ends_at_); }
   void Applied(Offset end);
@@ -42,7 +48,7 @@ class CommitFeed {
   void SetReadsLag(bool lag);
   // For Core::NoteApplied. The core times only records, so reads or validations that lag pass for the last one.
   [[nodiscard]] Offset finished() const {
-    return (reads_lag_ || calls_.validator().lags()) && !Applying() ? std::max(reached() - 1, Offset(0)) : reached();
+    return (reads_lag_ || context_.validation_lags) && !Applying() ? std::max(reached() - 1, Offset(0)) : reached();
   }
   [[nodiscard]] absl::Duration ApplyAge() const;
   void WatchApply();
@@ -75,9 +81,10 @@ class CommitFeed {
   void LoadNewest();
   void OpenNewest();
 
-  EngineContext& context_;
+  StateContext& context_;
   SnapshotSchedule& snapshot_schedule_;
-  Calls& calls_;
+  PendingProposals& proposals_;
+  absl::AnyInvocable<void()> on_log_replaced_;
 
   Offset handed_out_;  // all batches below this offset have been passed to the sink
   // A faulty leader may put the high watermark in the middle of a batch. That batch doesn't count as committed yet

@@ -7,20 +7,18 @@
 #include "base/mutex.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/admin/recovery/backup_files.h"
+#include "quorum/state/snapshots/backup_files.h"
+#include "quorum/state/snapshots/checkpoint_store.h"
 #include "quorum/state/snapshots/checkpoint_stream.h"
 #include "raft/control_records.h"
 #include "raft/voter_set.h"
-#include "storage/file_snapshot_store.h"
 #include "storage/layout.h"
 
 namespace quorate::quorum {
 namespace {
 
 constexpr absl::string_view kMadeFolder = "made";
-constexpr absl::string_view kSendingFolder = "sending";
 constexpr absl::string_view kReceivedFolder = "received";
-constexpr uint64_t kSendingSyncBytes = 32u << 20;
 
 template <typename... Parts>
 absl::Status RefuseDatabase(Reason reason, const Parts&... parts) {
@@ -417,12 +415,6 @@ absl::Status Database::Install(SnapshotFileReader& records, LogPosition position
       LogLevel::kInfo, "snapshot",
       absl::StrCat("event=checkpoint_installed end=", position.end.value(), " epoch=", position.epoch.value()));
   return absl::OkStatus();
-}
-
-std::unique_ptr<SnapshotStore> MakeCheckpointStore(const QuorumDependencies& dependencies) {
-  return std::make_unique<storage::FileSnapshotStore>(
-      storage::SnapshotPlace{dependencies.files, storage::JoinPath(dependencies.checkpoint_directory, kSendingFolder),
-                             kSendingSyncBytes, dependencies.log_sink, nullptr});
 }
 
 }  // namespace quorate::quorum

@@ -17,12 +17,12 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "quorate/quorum_node.h"
-#include "quorum/admin/versions/state_versions.h"
-#include "quorum/context/engine_context.h"
-#include "quorum/state/apply/application_code.h"
-#include "quorum/state/database/database_note.h"
+#include "quorum/state/application_code.h"
+#include "quorum/state/commit_sink.h"
+#include "quorum/state/database_note.h"
 #include "quorum/state/session_table.h"
 #include "quorum/state/snapshots/checkpoint_stream.h"
+#include "quorum/state/state_versions.h"
 
 namespace quorate::quorum {
 
@@ -140,9 +140,6 @@ class Database {
   bool makes_checkpoint_ = false;
   std::vector<Task> after_checkpoint_;
 };
-
-// Holds the whole snapshot that this node sends while its quorum is being converted.
-std::unique_ptr<SnapshotStore> MakeCheckpointStore(const QuorumDependencies& dependencies);
 
 }  // namespace quorate::quorum
 

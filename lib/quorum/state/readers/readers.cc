@@ -8,13 +8,13 @@ namespace quorate::quorum {
 
 Readers::Readers(const QuorumDependencies& dependencies, ReaderPool* shared, const std::atomic<bool>* abandoned,
                  ApplicationCaller call, std::function<ProblemList&()> problems,
-                 std::function<void(LeadBar, bool)> set_bar)
+                 std::function<void(Ineligibility, bool)> set_ineligible)
     : clock_(dependencies.clock),
       database_(dependencies.disk_state_machine),
       abandoned_(abandoned),
       call_(std::move(call)),
       problems_(std::move(problems)),
-      set_bar_(std::move(set_bar)),
+      set_ineligible_(std::move(set_ineligible)),
       own_(shared == nullptr ? std::make_unique<ReaderPool>(dependencies.executors, kReadersOfTenantMax) : nullptr),
       pool_(shared == nullptr ? *own_ : *shared) {}
 
@@ -55,7 +55,7 @@ void Readers::ReportTrouble() {
     problems_().Clear("overloaded", "readers");
   }
   if (std::exchange(all_hang_, trouble.hold_all_readers) != trouble.hold_all_readers)
-    set_bar_(LeadBar::kReadersHang, all_hang_);
+    set_ineligible_(Ineligibility::kReadersHang, all_hang_);
   if (trouble.hanging_jobs == 0) return problems_().Clear("readers_hang");
   problems_().Raise(MakeProblem(trouble.hold_all_readers ? "readers_hang/all" : "readers_hang",
                                 absl::StrCat("deferred answers that still run ", absl::FormatDuration(kReaderPatience),
@@ -68,7 +68,7 @@ void Readers::ReportTrouble() {
 }
 
 void Readers::NoteSupply(bool has_reader) {
-  if (lacked_reader_.exchange(!has_reader) || !has_reader) set_bar_(LeadBar::kNoReader, !has_reader);
+  if (lacked_reader_.exchange(!has_reader) || !has_reader) set_ineligible_(Ineligibility::kNoReader, !has_reader);
 }
 
 void Readers::Close() {

@@ -16,7 +16,7 @@
 #include "base/problem_list.h"
 #include "quorate/disk_state_machine.h"
 #include "quorate/quorum_node.h"
-#include "quorum/admin/health/lead_bars.h"
+#include "quorum/context/leader_eligibility.h"
 #include "quorum/state/readers/reader_pool.h"
 
 namespace quorate::quorum {
@@ -25,7 +25,8 @@ class Readers {
  public:
   // `shared` is the pool of the node's host, or null. It must live for as long as this object is called.
   Readers(const QuorumDependencies& dependencies, ReaderPool* shared, const std::atomic<bool>* abandoned,
-          ApplicationCaller call, std::function<ProblemList&()> problems, std::function<void(LeadBar, bool)> set_bar);
+          ApplicationCaller call, std::function<ProblemList&()> problems,
+          std::function<void(Ineligibility, bool)> set_ineligible);
 
   // QuorumNode::RunBesideApply.
   void RunQuery(DeferredAnswer work, absl::Duration timeout, DeferredDone done);
@@ -49,7 +50,7 @@ class Readers {
   const std::atomic<bool>* const abandoned_;
   const ApplicationCaller call_;
   const std::function<ProblemList&()> problems_;
-  const std::function<void(LeadBar, bool)> set_bar_;
+  const std::function<void(Ineligibility, bool)> set_ineligible_;
   std::atomic<bool> is_closed_{false};
   std::atomic<bool> lacked_reader_{false};  // at the last query
   Mutex reporting_;                         // so that the newest count is the one that stays

@@ -12,7 +12,8 @@
 #include "base/little_endian.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/log/disk_room.h"
+#include "quorum/context/disk_room.h"
+#include "storage/file_snapshot_store.h"
 #include "storage/layout.h"
 
 namespace quorate::quorum {
@@ -276,6 +277,13 @@ absl::Status WriteSmallSnapshot(SnapshotFileReader& checkpoint, ClusterId cluste
     if (!added.ok()) return added;
   }
   return small.Finish();
+}
+
+std::unique_ptr<SnapshotStore> MakeCheckpointStore(const QuorumDependencies& dependencies) {
+  constexpr uint64_t kSendingSyncBytes = 32u << 20;
+  return std::make_unique<storage::FileSnapshotStore>(
+      storage::SnapshotPlace{dependencies.files, storage::JoinPath(dependencies.checkpoint_directory, kSendingFolder),
+                             kSendingSyncBytes, dependencies.log_sink, nullptr});
 }
 
 }  // namespace quorate::quorum

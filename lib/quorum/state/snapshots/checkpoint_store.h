@@ -18,6 +18,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "quorate/quorum_node.h"
 #include "quorate/storage.h"
 #include "quorum/snapshot_file.h"
 #include "quorum/state/snapshots/checkpoint_layout.h"
@@ -73,6 +74,11 @@ class CheckpointStore final : public SnapshotStore {
 
 // Writes the head and the sessions of `checkpoint`, which is unread, as a small snapshot.
 absl::Status WriteSmallSnapshot(SnapshotFileReader& checkpoint, ClusterId cluster, SnapshotStore* store);
+
+// Holds the whole snapshot that this node sends while its quorum is being converted. It lies in this folder of the
+// checkpoint directory.
+inline constexpr absl::string_view kSendingFolder = "sending";
+std::unique_ptr<SnapshotStore> MakeCheckpointStore(const QuorumDependencies& dependencies);
 
 }  // namespace quorate::quorum
 

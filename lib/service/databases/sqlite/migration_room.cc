@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "quorate/system.h"
-#include "quorum/log/disk_room.h"
+#include "quorum/context/disk_room.h"
 #include "service/databases/sqlite/tokens.h"
 
 namespace quorate::databases {
