@@ -58,18 +58,23 @@ std::optional<HealthProblem> Roll::Judge(Instant asked_at, const ReplicaKey& sea
   return std::nullopt;
 }
 
-void Roll::Note(Instant now, const ReplicaKey& peer, const RollAnswer& answer) {
-  if (answer.asked_at > now) return;
+bool Roll::Note(Instant now, const ReplicaKey& peer, const RollAnswer& answer) {
+  if (answer.asked_at > now) return false;
   const MutexLock lock(mutex_);
   Peer& known = peers_[peer.id];
-  if (answer.asked_at >= now + -kPeerClockTripMax) {
-    known.read_at = now;
-    known.wall = answer.wall;
+  if (answer.causes.has_value() && known.asked_at <= answer.asked_at) {
+    known.asked_at = answer.asked_at;
+    known.replica = peer;
+    known.causes = *answer.causes;
   }
-  if (!answer.causes.has_value() || known.asked_at > answer.asked_at) return;
-  known.asked_at = answer.asked_at;
-  known.replica = peer;
-  known.causes = *answer.causes;
+  if (answer.asked_at < now + -kPeerClockTripMax) return false;
+  return !std::exchange(known.clock, ClockReading{now, answer.wall}).has_value();
+}
+
+std::optional<ClockReading> Roll::ClockOf(NodeId peer) const {
+  const MutexLock lock(mutex_);
+  const auto found = peers_.find(peer);
+  return found == peers_.end() ? std::nullopt : found->second.clock;
 }
 
 std::optional<HealthProblem> Roll::CheckClock(Clock& clock) const {
@@ -77,8 +82,8 @@ std::optional<HealthProblem> Roll::CheckClock(Clock& clock) const {
   {
     const MutexLock lock(mutex_);
     for (const auto& [id, peer] : peers_) {
-      const absl::Duration age = peer.read_at.has_value() ? clock.Now() - *peer.read_at : absl::InfiniteDuration();
-      if (age <= kPeerClockLasts) leads.push_back(clock.WallNow() - (peer.wall + age));
+      if (peer.clock.has_value() && clock.Now() - peer.clock->at <= kPeerClockLasts)
+        leads.push_back(clock.WallNow() - peer.clock->WallAt(clock.Now()));
     }
   }
   if (leads.empty()) return std::nullopt;

@@ -39,12 +39,21 @@ struct RollAnswer {
   static RollAnswer Take(ByteReader* in);
 };
 
+struct ClockReading {
+  Instant at;  // by the own clock
+  absl::Time wall;
+
+  [[nodiscard]] absl::Time WallAt(Instant now) const { return wall + (now - at); }
+};
+
 class Roll : public std::enable_shared_from_this<Roll> {
  public:
   // The result begins with `found`.
   RollResult Expect(Instant asked_at, std::vector<ReplicaKey> peers, std::vector<HealthProblem> found = {});
-  // The caller bounds the number of peers.
-  void Note(Instant now, const ReplicaKey& peer, const RollAnswer& answer);
+  // The caller bounds the number of peers. Returns whether this is the first reading of that peer's clock.
+  bool Note(Instant now, const ReplicaKey& peer, const RollAnswer& answer);
+  // The last reading of the peer's wall clock, however old it is.
+  [[nodiscard]] std::optional<ClockReading> ClockOf(NodeId peer) const;
   // Reports if most peers disagree with the own wall clock.
   [[nodiscard]] std::optional<HealthProblem> CheckClock(Clock& clock) const;
 
@@ -53,8 +62,7 @@ class Roll : public std::enable_shared_from_this<Roll> {
     std::optional<Instant> asked_at;  // of the question that `replica` and `causes` answer
     ReplicaKey replica;
     std::string causes;
-    std::optional<Instant> read_at;  // when its clock showed `wall`
-    absl::Time wall;
+    std::optional<ClockReading> clock;
   };
 
   [[nodiscard]] std::optional<HealthProblem> Judge(Instant asked_at, const ReplicaKey& seat) const;

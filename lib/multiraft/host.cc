@@ -146,6 +146,7 @@ Host::Host(Parts parts, std::unique_ptr<DataDirectory> directory)
   ports_.turns = &turns_;
   ports_.room = &room_;
   ports_.pace = &pace_;
+  ports_.roll = &roll_.roll();
   ports_.relief = &sender_;
   ports_.owner = parts_.owner.kind;
   ports_.on_removed = [this](ClusterId group, DirectoryId replica, bool is_displaced) {
@@ -449,6 +450,7 @@ void Host::OnSessionChanged() {
     is_round_due_ = false;
     YieldIfDraining();
     ForEachGroup([](GroupPort& port) { port.OnSessionChanged(); });
+    roll_.ReadClocks();
     roll_.Upkeep();
   });
 }
@@ -471,6 +473,7 @@ void Host::Beat(uint64_t number) {
   const Vitals vitals = checkup_.Beat(upkeep_waits_);
   // An unfit host gives its leaders away as a draining one does. It keeps its priority, because all hosts may be unfit.
   links_.Beat(static_cast<uint32_t>(ports_.leaders), ports_.draining || IsUnfitToLead(), vitals);
+  roll_.ReadClocksIfDue();
   pace_.Beat(clock_->Now(), std::max(links_.lag(), upkeep_waits_.load()));
   if (std::exchange(condition_, vitals.condition) != vitals.condition) OnCondition(vitals.condition);
   beat_.PostAt(clock_->Now() + links_.beat_period(), [this, number] { Beat(number + 1); });
@@ -487,6 +490,11 @@ void Host::Beat(uint64_t number) {
     roll_.Upkeep();
     search_.Round(clock_->Now(), budget_.is_full());
   });
+}
+
+// A leader's records and timers may have waited for that clock.
+void Host::OnNewClock() {
+  ForEachGroup([](GroupPort& port) { port.WithEngine([](quorum::Engine& engine) { engine.RunOnStrand([] {}); }); });
 }
 
 // A sleeping leader looks at its level only after an event.

@@ -97,6 +97,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   void YieldIfDraining();
   [[nodiscard]] bool IsUnfitToLead() const { return budget_.is_full() || has_expired_; }
   void OnCondition(Condition condition);
+  void OnNewClock();
   void OfferLevel();
   void OnDiskFailed(const absl::Status& cause);
   void RevokeViews(const absl::Status& cause);
@@ -134,8 +135,8 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   GroupMoves moves_{&ports_, &work_, clock_};
   LeaderSearch search_{&ports_};
   Refill refill_{{&ports_, &catalog_, &parts_.owner, clock_}};
-  HostRoll roll_{
-      {&ports_, &refill_, clock_, &work_, incarnation_, [this] { return survey_.NewHealth(Describe()).problems; }}};
+  HostRoll roll_{{&ports_, &refill_, clock_, &work_, incarnation_,
+                  [this] { return survey_.NewHealth(Describe()).problems; }, [this] { OnNewClock(); }}};
   HostSurvey survey_{{&options_, &ports_, &catalog_, &problems_, &parts_.owner, &refill_, &roll_.roll()}};
 
   std::atomic<bool> has_expired_{false};  // its certificate

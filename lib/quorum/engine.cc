@@ -490,6 +490,7 @@ void Engine::Flush() {
 
 void Engine::StepWrites() {
   if (programs_ != nullptr) programs_->AfterEvents();
+  if (takes_member_calls_ && context_.fault.ok()) clocks_.AfterEvents();
   record_timer_.AfterEvents();
   write_path_.AfterEvents();
 }

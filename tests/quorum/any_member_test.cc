@@ -295,9 +295,7 @@ TEST_CASE("M-112: the time follows the majority's clocks, and never falls", "[qu
   }
 }
 
-TEST_CASE("M-112: the first record after an outage waits for the voters' clocks, but not for long",
-          "[quorum][clocks]") {
-  const bool is_answered = GENERATE(true, false);
+TEST_CASE("M-112: the first record after an outage waits for the voters' clocks", "[quorum][clocks]") {
   AnyMemberCluster cluster;
   cluster.Found();
   REQUIRE(cluster.Write(2, "1").ok());
@@ -307,9 +305,28 @@ TEST_CASE("M-112: the first record after an outage waits for the voters' clocks,
   cluster.rules.loses_answers = true;
   cluster.StartAll();
   const int leader = cluster.AwaitLeader();
-  cluster.rules.loses_answers = !is_answered;
+  for (int call = 0; call < 3; ++call)
+    CHECK(OutcomeOf(cluster.Propose(leader, {"1"}).status()) == Outcome::kNotApplied);
+  cluster.rules.loses_answers = false;
   REQUIRE(cluster.Propose(leader, {"1"}).ok());
-  CHECK((cluster.At(leader).machine->last_time >= before + absl::Hours(1)) == is_answered);
+  CHECK(cluster.At(leader).machine->last_time >= before + absl::Hours(1));
+}
+
+TEST_CASE("M-112: a record that is written while a sole member grows has the present time", "[quorum][clocks]") {
+  AnyMemberCluster cluster;
+  cluster.Found();
+  REQUIRE(cluster.Set(1, {1}).ok());
+  cluster.CrashAll();
+  REQUIRE(cluster.Start(1).ok());
+  REQUIRE(cluster.Write(1, "1").ok());
+  const int second = cluster.AddMember();
+  REQUIRE(cluster.Start(second).ok());
+  cluster.Pass(absl::Seconds(30));
+  cluster.At(1).node->AddVoter({cluster.At(second).key, {cluster.At(second).endpoint}}, {}, nullptr);
+  REQUIRE(cluster.Await([&] { return VotersOf(cluster, 1).size() == 2; }));
+  const absl::Time called = cluster.clock().WallNow();
+  REQUIRE(cluster.Write(1, "1").ok());
+  CHECK(absl::AbsDuration(cluster.At(1).machine->last_time - called) < absl::Milliseconds(100));
 }
 
 TEST_CASE("A comparison names the member that differs, and those that it lacks", "[quorum]") {

@@ -10,7 +10,7 @@
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/testing/manual_executor.h"
-#include "quorum/admin/recovery/backup_files.h"
+#include "quorum/state/snapshots/backup_files.h"
 #include "storage/snapshot_format.h"
 #include "support/catch.h"
 #include "testing/sim_file_system.h"

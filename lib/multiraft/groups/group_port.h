@@ -50,6 +50,7 @@ class Ports {
   Turns* turns = nullptr;  // to read for a peer
   PeerRoom* room = nullptr;
   const Pace* pace = nullptr;
+  const Roll* roll = nullptr;
   Executor* relief = nullptr;
   QuorumOwner owner = QuorumOwner::kHost;
   quorum::QuorumMetrics* metrics = nullptr;
@@ -122,6 +123,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] quorum::HostResources& resources() override;
   [[nodiscard]] quorum::SharedWindow* shared_window() override;
   [[nodiscard]] quorum::ReaderPool* shared_readers() override;
+  [[nodiscard]] const Roll* shared_roll() const override { return ports_.roll; }
 
  private:
   class Face;

@@ -23,7 +23,17 @@ RollResult HostRoll::Call() {
 void HostRoll::Upkeep() {
   const Instant now = parts_.clock->Now();
   if (parts_.refill->Check().has_value() && parts_.refill->needs_answers()) Ask(now, Wish::kOwed);
-  if (now >= clocks_due_at_ && !Ask(now, Wish::kClock).empty()) clocks_due_at_ = now + kHostClocksPeriod;
+}
+
+void HostRoll::ReadClocks() { Ask(parts_.clock->Now(), Wish::kClock); }
+
+void HostRoll::ReadClocksIfDue() {
+  const Instant now = parts_.clock->Now();
+  const auto is_due = [&](const PeerHostStatus& peer) {
+    const std::optional<ClockReading> reading = roll_->ClockOf(peer.id);
+    return peer.up && (!reading.has_value() || now - reading->at >= kHostClocksPeriod);
+  };
+  if (std::ranges::any_of(parts_.ports->links->Describe(), is_due)) ReadClocks();
 }
 
 void HostRoll::Send(NodeId host, EnvelopeKind kind, IncarnationId asker, absl::string_view bytes) {
@@ -58,7 +68,7 @@ void HostRoll::Receive(const Envelope& envelope, absl::string_view contents) {
     const RollAnswer answer = RollAnswer::Take(&in);
     const Owed owed = std::min(static_cast<Owed>(in.Take<uint8_t>()), Owed::kCopies);
     if (!in.ok() || envelope.sender.incarnation != parts_.process) return;
-    roll_->Note(parts_.clock->Now(), {peer}, answer);
+    if (roll_->Note(parts_.clock->Now(), {peer}, answer)) parts_.on_new_clock();
     if (wish == Wish::kOwed) parts_.refill->Note(peer, owed);
     while (in.ok() && !in.AtEnd()) {
       const NodeId host(in.Take<int32_t>());
@@ -78,6 +88,7 @@ void HostRoll::Receive(const Envelope& envelope, absl::string_view contents) {
       entry->second = std::move(question);
     if (!is_new) return;
   }
+  if (wish == Wish::kClock) return Answer(peer, wish);
   parts_.work->Post([this, peer, wish] { Answer(peer, wish); });
 }
 

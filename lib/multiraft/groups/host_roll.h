@@ -31,13 +31,18 @@ class HostRoll {
     Executor* work = nullptr;  // may wait for the groups' strands
     IncarnationId process = {};
     std::function<std::vector<HealthProblem>()> own = {};  // from a new survey
+    std::function<void()> on_new_clock = {};
   };
   explicit HostRoll(Parts parts) : parts_(std::move(parts)) {}
 
   // The result includes this host's own problems. It waits for the groups' strands.
   RollResult Call();
-  // Asks what a new disk is owed, and now and then for the clocks. Call it on `work`.
+  // Asks what a new disk is owed. Call it on `work`.
   void Upkeep();
+  // The groups stamp their records by these readings (quorum/writes/voter_clocks.h). So neither the question nor its
+  // answer waits for `work`.
+  void ReadClocks();
+  void ReadClocksIfDue();
   void Receive(const Envelope& envelope, absl::string_view contents);
   [[nodiscard]] const Roll& roll() const { return *roll_; }
 
@@ -56,7 +61,6 @@ class HostRoll {
 
   const Parts parts_;
   const std::shared_ptr<Roll> roll_ = std::make_shared<Roll>();
-  Instant clocks_due_at_;  // `work` has it
   Mutex mutex_;
   // A newer question replaces one that waits, because its answer serves both.
   std::map<std::pair<NodeId, Wish>, Question> waiting_ QUORATE_GUARDED_BY(mutex_);

@@ -42,6 +42,7 @@ class SoleTenant final : public Tenancy {
   [[nodiscard]] HostResources& resources() override { return resources_; }
   [[nodiscard]] SharedWindow* shared_window() override { return nullptr; }
   [[nodiscard]] ReaderPool* shared_readers() override { return nullptr; }
+  [[nodiscard]] const Roll* shared_roll() const override { return nullptr; }
 
  private:
   UnlimitedResources resources_;

@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "base/problem_kinds.h"
+#include "base/roll.h"
 #include "quorate/environment.h"
 #include "quorate/types.h"
 #include "quorum/context/host_resources.h"
@@ -95,9 +96,11 @@ class Tenancy {
   // Runs `note` on the metrics that the host keeps for all groups.
   virtual void Measure(absl::FunctionRef<void(QuorumMetrics&)> note) = 0;
   [[nodiscard]] virtual HostResources& resources() = 0;
-  // Both are null if the engine has only its own.
+  // Each is null if the engine has only its own.
   [[nodiscard]] virtual SharedWindow* shared_window() = 0;
   [[nodiscard]] virtual ReaderPool* shared_readers() = 0;
+  // It has the peers' clocks. The host wakes the engine at the first reading of each.
+  [[nodiscard]] virtual const Roll* shared_roll() const = 0;
 
  private:
   const Sharing sharing_;

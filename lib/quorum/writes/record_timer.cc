@@ -100,7 +100,7 @@ void RecordTimer::Look(Instant now) {
   } else if (failure_ == Failure::kWaiting) {
     NoteFailure(Failure::kNone);
   }
-  const absl::Duration wait_max = context_.tenancy.IdlePeriod(kTimerWaitMax);
+  const absl::Duration wait_max = stamp_ms == 0 ? kTimerWaitMax : context_.tenancy.IdlePeriod(kTimerWaitMax);
   look_at_ = now + absl::Ceil(std::min(left, wait_max), absl::Milliseconds(1));
 }
 

@@ -1,9 +1,8 @@
 #include "quorum/writes/voter_clocks.h"
 
 #include <algorithm>
-#include <cstdlib>
+#include <functional>
 #include <string>
-#include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "quorate/limits.h"
@@ -14,62 +13,74 @@ namespace {
 
 constexpr absl::Duration kClockReadingLasts = absl::Seconds(10);
 // The leader's own clock is more precise than a reading, which is late by the message's way.
-constexpr int64_t kOwnClockToleranceMs = 1'000;
-constexpr absl::Duration kClockRoundTripMax = absl::Seconds(5);
-constexpr int kClockRoundsAwaited = 3;
+constexpr absl::Duration kOwnClockTolerance = absl::Seconds(1);
 
 }  // namespace
 
-// The idle groups of a host send nothing.
-bool VoterClocks::IsUsed() const { return !context_.tenancy.sharing().links && context_.options.may_vote; }
+VoterClocks::VoterClocks(EngineContext& context, SideLink& link, Roll& roll)
+    : context_(context),
+      link_(link),
+      own_roll_(roll),
+      readings_(context.tenancy.shared_roll() != nullptr ? *context.tenancy.shared_roll() : roll) {}
 
-bool VoterClocks::KnowsMajority() const {
-  return 1 + readings_.size() >= raft::MajorityOf(context_.core->voters().size());
+// The latest time that a majority of all voters has reached. An unknown clock counts as behind, because only a time
+// that is behind can be corrected.
+std::optional<absl::Time> VoterClocks::Median(absl::Time own) const {
+  const Instant now = context_.Now();
+  absl::InlinedVector<absl::Time, limits::kVotersMax + 1> clocks = {own};
+  for (const Voter& voter : context_.core->voters()) {
+    if (voter.key.id == context_.options.self.id) continue;
+    if (const std::optional<ClockReading> reading = readings_.ClockOf(voter.key.id))
+      clocks.push_back(reading->WallAt(now));
+  }
+  const size_t majority = raft::MajorityOf(context_.core->voters().size());
+  if (clocks.size() < majority) return std::nullopt;
+  std::ranges::sort(clocks, std::greater());
+  return clocks[majority - 1];
 }
 
-bool VoterClocks::HoldsRecords() const {
-  if (KnowsMajority() || !IsUsed()) return false;
-  return led_epoch_ != context_.core->epoch() || context_.Now() < holds_until_;
+bool VoterClocks::HoldsRecords() const { return !Median(absl::InfinitePast()).has_value(); }
+
+int64_t VoterClocks::StampMs() const {
+  const absl::Time own = context_.dependencies.clock->WallNow();
+  const std::optional<absl::Time> median = Median(own);
+  if (!median.has_value()) return 0;
+  const absl::Time stamp = absl::AbsDuration(own - *median) <= kOwnClockTolerance ? own : *median;
+  return std::clamp<int64_t>(absl::ToUnixMillis(stamp), 0, INT64_MAX / 2);
+}
+
+void VoterClocks::Listen() {
+  link_.Register(
+      SideTopic::kClock, [this](const SideMessage& message) { Receive(message); }, [this](NodeId peer) { Ask(peer); });
 }
 
 bool VoterClocks::Votes(NodeId node) const {
   return std::ranges::any_of(context_.core->voters(), [&](const Voter& voter) { return voter.key.id == node; });
 }
 
-int64_t VoterClocks::OwnMs() const { return absl::ToUnixMillis(context_.dependencies.clock->WallNow()); }
-
-int64_t VoterClocks::StampMs() const {
-  const int64_t own_ms = OwnMs();
-  if (!IsUsed()) return own_ms;
-  if (!KnowsMajority()) return 0;
-  const Instant now = context_.Now();
-  absl::InlinedVector<int64_t, limits::kVotersMax + 1> clocks = {own_ms};
-  for (const auto& [node, reading] : readings_)
-    clocks.push_back(reading.wall_ms + absl::ToInt64Milliseconds(now - reading.at));
-  // Of two middle clocks this takes the earlier, because only a time that is behind can be corrected.
-  const int64_t median_ms = raft::ReachedByMajority(absl::MakeSpan(clocks), own_ms);
-  return std::abs(own_ms - median_ms) <= kOwnClockToleranceMs ? own_ms : median_ms;
-}
-
 void VoterClocks::Ask(NodeId peer) {
-  if (!IsUsed() || peer == context_.options.self.id || !Votes(peer)) return;
+  if (!Asks() || peer == context_.options.self.id || !Votes(peer)) return;
   std::string bytes;
   AppendLittleEndian(context_.Now().nanos(), &bytes);
   link_.Ask(peer, SideTopic::kClock, bytes);
 }
 
-void VoterClocks::OnTime(Instant now) {
-  if (const Epoch epoch = context_.core->epoch();
-      context_.core->role() == ReplicaRole::kLeader && std::exchange(led_epoch_, epoch) != epoch) {
-    holds_until_ = now + kClockRoundsAwaited * context_.options.timeouts.request;
-  }
-  if (now < next_round_) return;
+void VoterClocks::AskVoters(Instant now) {
   next_round_ = now + context_.options.timeouts.request;
-  std::erase_if(readings_, [&](const auto& entry) { return !Votes(entry.first); });
+  asked_voters_ = context_.core->voters().size();
   for (const Voter& voter : context_.core->voters()) {
-    const auto known = readings_.find(voter.key.id);
-    if (known == readings_.end() || now - known->second.at >= kClockReadingLasts) Ask(voter.key.id);
+    const std::optional<ClockReading> reading = readings_.ClockOf(voter.key.id);
+    if (!reading.has_value() || now - reading->at >= kClockReadingLasts) Ask(voter.key.id);
   }
+}
+
+void VoterClocks::OnTime(Instant now) {
+  if (now >= next_round_ && Asks()) AskVoters(now);
+}
+
+// Voters change one at a time, so their number shows it.
+void VoterClocks::AfterEvents() {
+  if (Asks() && asked_voters_ != context_.core->voters().size()) AskVoters(context_.Now());
 }
 
 void VoterClocks::Receive(const SideMessage& message) {
@@ -78,14 +89,11 @@ void VoterClocks::Receive(const SideMessage& message) {
   if (!message.is_answer) {
     std::string bytes;
     AppendLittleEndian(asked_ns, &bytes);
-    AppendLittleEndian(OwnMs(), &bytes);
+    AppendLittleEndian(absl::ToUnixMillis(context_.dependencies.clock->WallNow()), &bytes);
     return link_.Answer(message.from, SideTopic::kClock, bytes);
   }
-  const Reading reading{std::clamp<int64_t>(in.Take<int64_t>(), 0, INT64_MAX / 2), context_.Now()};
-  const bool is_fresh = Instant::FromNanos(asked_ns) >= reading.at + -kClockRoundTripMax;
-  if (!in.ok() || !is_fresh || !Votes(message.from.replica.id)) return;
-  readings_[message.from.replica.id] = reading;
-  roll_.Note(reading.at, message.from.replica, {Instant::FromNanos(asked_ns), absl::FromUnixMillis(reading.wall_ms)});
+  const RollAnswer answer{Instant::FromNanos(asked_ns), absl::FromUnixMillis(in.Take<int64_t>())};
+  if (in.ok() && Votes(message.from.replica.id)) own_roll_.Note(context_.Now(), message.from.replica, answer);
 }
 
 }  // namespace quorate::quorum

@@ -2,14 +2,15 @@
 //
 // Chooses the time with which a leader stamps a batch (M-112). The time in records never falls, so one stamp that is
 // years ahead would expire everything, and then stop the time for years. Each member therefore asks the voters for
-// their wall clocks, and already knows their median when it is elected.
+// their wall clocks, and already knows their median when it is elected. A host asks once for all its groups.
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_WRITES_VOTER_CLOCKS_H_
 #define QUORATE_QUORUM_WRITES_VOTER_CLOCKS_H_
 
+#include <cstddef>
 #include <cstdint>
-#include <map>
+#include <optional>
 
 #include "base/roll.h"
 #include "quorum/context/engine_context.h"
@@ -19,40 +20,31 @@ namespace quorate::quorum {
 
 class VoterClocks {
  public:
-  VoterClocks(EngineContext& context, SideLink& link, Roll& roll) : context_(context), link_(link), roll_(roll) {}
+  VoterClocks(EngineContext& context, SideLink& link, Roll& roll);
 
-  // Returns 0, which leaves the time where it is, until the clocks of a majority are known.
+  // Returns 0 while HoldsRecords is true.
   [[nodiscard]] int64_t StampMs() const;
-  // A new leader lets its records wait for those clocks, for a limited time. The first record after an outage would
-  // otherwise have the time from before it, and the next one would end every lease that the first has renewed.
+  // Records wait until the clocks of a majority are known: after a start, and after the voters have changed. They
+  // would otherwise get the last record's time, and the next one would end every lease that they have renewed.
   [[nodiscard]] bool HoldsRecords() const;
-  void Ask(NodeId peer);
+  void Listen();
   void OnTime(Instant now);
-  void Listen() {
-    link_.Register(
-        SideTopic::kClock, [this](const SideMessage& message) { Receive(message); },
-        [this](NodeId peer) { Ask(peer); });
-  }
-  void Receive(const SideMessage& message);
+  void AfterEvents();
 
  private:
-  struct Reading {
-    int64_t wall_ms = 0;
-    Instant at;
-  };
-
-  [[nodiscard]] bool IsUsed() const;
-  [[nodiscard]] bool KnowsMajority() const;
+  [[nodiscard]] bool Asks() const { return &readings_ == &own_roll_ && context_.options.may_vote; }
   [[nodiscard]] bool Votes(NodeId node) const;
-  [[nodiscard]] int64_t OwnMs() const;
+  [[nodiscard]] std::optional<absl::Time> Median(absl::Time own) const;
+  void Ask(NodeId peer);
+  void AskVoters(Instant now);
+  void Receive(const SideMessage& message);
 
   EngineContext& context_;
   SideLink& link_;
-  Roll& roll_;  // reports a wrong clock
-  std::map<NodeId, Reading> readings_;
+  Roll& own_roll_;
+  const Roll& readings_;  // that one, or the host's
   Instant next_round_;
-  Epoch led_epoch_;
-  Instant holds_until_;  // in that epoch
+  size_t asked_voters_ = 0;  // their number at the last round
 };
 
 }  // namespace quorate::quorum

@@ -273,6 +273,28 @@ void SlowDiskIsTaken(BudgetWorld& world) {
   world.Await("the last writes", absl::Seconds(30), [&] { return world.writers == 0; });
 }
 
+// M-112: a host returns with a clock that is a day off, and leads again.
+void OneWrongClock(BudgetWorld& world) {
+  world.Begin();
+  world.Kill(0);
+  world.hosts[0].machine->JumpWall(absl::Hours(world.in_sessions ? 24 : -24));
+  world.Start(0);
+  world.Await("leaders on the host", absl::Seconds(60), [&] {
+    for (int group = 0; group < world.groups; ++group) {
+      if (world.LeaderOf(group) == 0) return true;
+    }
+    return false;
+  });
+  world.RunFor(absl::Seconds(5));
+  const absl::Time before = world.hosts[1].machine->clock()->WallNow();
+  world.WriteToAll(1, 10);
+  const absl::Time after = world.hosts[1].machine->clock()->WallNow();
+  for (const auto& [group, replica] : world.hosts[1].replicas) {
+    if (replica.time < before - absl::Seconds(1) || replica.time > after + absl::Seconds(1))
+      world.Fail(absl::StrCat("the time of group ", group, " is off by ", absl::FormatDuration(replica.time - before)));
+  }
+}
+
 // The target stores the group long before its state machine fails.
 void BrokenTarget(BudgetWorld& world) {
   world.state = StateKind::kDatabase;
@@ -356,14 +378,14 @@ void CheckpointsBehindHungOne(BudgetWorld& world) {
 }  // namespace
 
 std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
-  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 15> kScenes = {{
+  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 16> kScenes = {{
       {"one small disk", OneSmallDisk},
       {"logs fill all disks", LogsFillAllDisks},
       {"replay", Replay},
       {"throttled copies", ThrottledCopies},
       {"scrubs", Scrubs},
       {"replaced disk", ReplacedDisk},
-      {"bulk load", BulkLoad},
+      {"one wrong clock", OneWrongClock},
       {"databases fill all disks", DatabasesFillAllDisks},
       {"slow state machines", SlowStateMachines},
       {"full follower", FullFollower},
@@ -372,6 +394,7 @@ std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
       {"checkpoints behind a hung one", CheckpointsBehindHungOne},
       {"most disks exhausted", MostDisksExhausted},
       {"slow disk is taken", SlowDiskIsTaken},
+      {"bulk load", BulkLoad},
   }};
   const auto& [name, scene] = kScenes[seed % kScenes.size()];
   world.in_sessions = seed / kScenes.size() % 2 == 1;

@@ -42,6 +42,7 @@ class RecordCounter : public Base {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     if (host_.fails_to_load) return absl::InternalError("the state machine is broken");
     replica_.records += records.size();
+    if (!records.empty()) replica_.time = records.back().time;
     for (const CommittedRecord& record : records) host_.applied_bytes += record.data.size();
     return absl::OkStatus();
   }

@@ -21,6 +21,7 @@ namespace quorate::multiraft::sim {
 
 struct BudgetReplica {
   uint64_t records = 0;
+  absl::Time time;     // of the last record
   std::string stored;  // what a database has committed: the count, and the note
   bool leads = false;
   std::unique_ptr<StateMachine> state;
