@@ -262,7 +262,8 @@ absl::Status Failovers::Trial(int leader) {
 absl::Status Failovers::Recover(int leader) {
   Cluster& cluster = watched_.cluster();
   SetFault(leader, false);
-  // A member that has handed over for slowness waits longer the next time (raft/slow_leader.h), unless it restarts.
+  // A member that has handed over for slowness waits longer the next time (quorum/flow/slow_leader.h), unless it
+  // restarts.
   const bool was_slow =
       (options_.fault == Fault::kSlowDisk || options_.fault == Fault::kSlowApply) && story_.replaced != 0;
   if (was_slow) cluster.Signal(leader, SIGKILL);

@@ -13,6 +13,7 @@
 #include "base/prefetch.h"
 #include "base/threads.h"
 #include "quorum/admin/health/description.h"
+#include "quorum/admin/health/invariants.h"
 #include "quorum/admin/health/observed_problems.h"
 #include "quorum/admin/membership/own_endpoints.h"
 #include "quorum/admin/recovery/new_quorum.h"
@@ -99,8 +100,6 @@ raft::EngineConfig Engine::MakeCoreConfig() {
   config.state_epoch = context_.starting_state.position.epoch;
   config.backup = context_.starting_state.backup;
   config.has_surviving_state = context_.starting_state.position.end > Offset(0);
-  config.is_saturated = [this] { return calls_.admission().is_overloaded() && lag_.IsSaturated(); };
-  config.has_spare_time = [this](const ReplicaKey& voter) { return lag_.HasSpareTime(voter); };
   context_.tenancy.Configure(&config);
   return config;
 }
@@ -452,6 +451,7 @@ void Engine::Flush() {
   HaltIfBroken();
   if (context_.core == nullptr) return;
   if (context_.core->asleep()) context_.core->Tick(Now());  // its time stands still
+  HandOverIfSlow();
   do {
     if (context_.stopped) return;
     write_path_.TakeWrites();
@@ -482,10 +482,19 @@ void Engine::Flush() {
     AdvanceShutdown();
     // A sink that applies on the strand may have proposed something just now.
   } while (calls_.IsBatchDue() && !context_.stopped);
+  CheckInvariants();
   HaltIfBroken();
   if (!context_.stopped) ArmTimer();
   LetWritesWait();
   if (context_.tenancy.sharing().memory) ReportToHost();
+}
+
+void Engine::HandOverIfSlow() {
+  if (context_.stopped) return;
+  const auto is_saturated = [this] { return calls_.admission().is_overloaded() && lag_.IsSaturated(); };
+  const auto has_spare_time = [this](const ReplicaKey& voter) { return lag_.HasSpareTime(voter); };
+  const std::optional<SlowPart> slow = slow_leader_.Step(*context_.core, {is_saturated, has_spare_time});
+  if (slow.has_value()) health_.LogSlowLeader(*slow);
 }
 
 void Engine::StepWrites() {
@@ -516,6 +525,24 @@ void Engine::ReportToHost() {
   context_.tenancy.Update(report);
 }
 
+void Engine::CheckInvariants() {
+  if (context_.stopped || !context_.fault.ok()) return;
+  const raft::EngineCore& core = *context_.core;
+  CheckOffsets({.log_start = core.log_start().end,
+                .applied = feed_.applied_end(),
+                .handed_out = feed_.handed_out(),
+                .committed = core.high_watermark(),
+                .durable = core.durable_end(),
+                .log_end = core.log_end().end});
+  const PendingProposals& proposals = calls_.proposals();
+  CheckQueues({.queued_records = {!proposals.has_queued(), static_cast<size_t>(proposals.queued_records())},
+               .queued_bytes = {!proposals.has_queued(), proposals.queued_bytes()},
+               .pending_bytes = {proposals.empty(), proposals.bytes()},
+               .write_bytes = {!write_path_.has_writes(), write_path_.write_bytes()},
+               .unsynced_bytes = {log_.appends_in_flight() == 0, log_.bytes_in_flight()},
+               .applying_bytes = {!feed_.Applying(), feed_.bytes_in_flight()}});
+}
+
 bool Engine::HaltIfBroken() {
   absl::Status broken = InvariantScope::Take();
   if (broken.ok()) return false;
@@ -535,6 +562,7 @@ void Engine::HaltBroken(absl::Status broken) {
   }
   context_.Log(LogLevel::kError, "quorum", absl::StrCat("event=invariant_broken ", state));
   Halt(std::move(broken));
+  context_.strand.Run([] {});  // this flush may be over, and the failed calls would wait for their deadlines
 }
 
 raft::Effects Engine::TakeEffects() {
@@ -557,7 +585,6 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   log_.ReadForFollowers(effects);
   snapshot_driver_.PerformSnapshotEffects(effects);
   if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
-  if (effects.slow_leader.has_value()) health_.LogSlowLeader(*effects.slow_leader);
   if (effects.forget_applied || effects.install_snapshot.has_value()) catch_up_.BeginAgain();
   if (effects.forget_applied) feed_.Rewind();
   if (effects.forget_applied && context_.starting_state.precedes_log) {
@@ -609,7 +636,7 @@ void Engine::UpdateLeadership() {
 }
 
 void Engine::ArmTimer() {
-  Instant next = context_.core->NextDeadline();
+  Instant next = std::min(context_.core->NextDeadline(), slow_leader_.NextDeadline(*context_.core));
   if (next < timer_armed_for_) next = context_.tenancy.Stretch(Now(), next);
   next = std::min({next, calls_.NextDeadline(), snapshot_schedule_.NextDeadline(snapshot_driver_.MayBegin()),
                    feed_.NextDeadline(), WritesDeadline()});

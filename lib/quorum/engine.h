@@ -42,6 +42,7 @@
 #include "quorum/context/no_leader_text.h"
 #include "quorum/context/peer_links.h"
 #include "quorum/flow/lag.h"
+#include "quorum/flow/slow_leader.h"
 #include "quorum/log/disk_watch.h"
 #include "quorum/log/log_driver.h"
 #include "quorum/log/repair_link.h"
@@ -216,11 +217,13 @@ class Engine final {
   void FinishShutdown(const absl::Status& result);
 
   void Flush();  // the strand's hook
+  void CheckInvariants();
   // Halts if an invariant broke since it was last called, and says in the log what the state is.
   bool HaltIfBroken();
   [[gnu::cold]] void HaltBroken(absl::Status broken);
   raft::Effects TakeEffects();  // and shows them to the observer
   void PerformEffects(raft::Effects&& effects);
+  void HandOverIfSlow();
   void StepWrites();
   [[nodiscard]] Instant WritesDeadline() const {
     return std::min(write_path_.NextDeadline(), record_timer_.NextDeadline());
@@ -253,6 +256,7 @@ class Engine final {
   DiskWatch disk_watch_{context_, log_, MakeDiskCleanup()};
   RepairLink link_{sender_, &peers_, [this](Message message) { OnRepairMessage(std::move(message)); }};
   Lag lag_{context_, feed_, side_};
+  SlowLeader slow_leader_{context_.options.self, context_.options.timeouts};
   EarlyCalls early_{context_};
   VoterClocks clocks_{context_, side_, roll_call_.roll()};
   RecordTimer record_timer_{context_, calls_, clocks_};

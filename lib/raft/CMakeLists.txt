@@ -5,5 +5,5 @@ quorate_room(raft
           leader.cc leader_link.cc leader_watch.cc lost_records.cc membership.cc
           membership_rules.cc outbox.cc progress.cc protocol.cc reads.cc recovery.cc
           replica_log.cc roles.cc round_trips.cc running_change.cc snapshot_fetch.cc
-          snapshot_reads.cc sleep.cc slow_leader.cc snapshots.cc transfer.cc vote_rules.cc voter_set.cc
+          snapshot_reads.cc sleep.cc snapshots.cc transfer.cc vote_rules.cc voter_set.cc
   DEPENDS quorate::base)

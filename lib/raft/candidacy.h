@@ -10,8 +10,9 @@
 // chooses it as a successor. The replica regains its priority only when its state machine makes progress. This keeps
 // leadership from flapping.
 //
-// A stuck leader is a slow one, and hands over by that rule (slow_leader.h). If there is no suitable successor, it
-// keeps leading, since it can still commit. So the quorum keeps a leader even if one record blocks every state machine.
+// A stuck leader is a slow one, and its driver has it hand over (EngineCore::HandOver). If there is no suitable
+// successor, it keeps leading, since it can still commit. So the quorum keeps a leader even if one record blocks every
+// state machine.
 //
 // A replica is *busy* while its state machine works, but is far behind the log: it loads a snapshot, replays the log
 // after a start, or lags (apply_backlog.h). A new leader serves nobody until it has applied its log. So a busy voter

@@ -57,6 +57,7 @@ class CoreImpl final : public EngineCore {
   void TransferLeadership(Instant now, uint64_t id, std::optional<NodeId> to, Instant deadline) override;
   void ApplyStalled(Instant now, bool stalled) override;
   void NoteApplied(Offset end) override { protocol_.candidacy.NoteApplied(end); }
+  bool HandOver(absl::Span<const ReplicaKey> voters, absl::Duration rest) override;
   void SetPriority(Instant now, uint8_t priority) override;
   void SetDiskRoom(Instant now, bool is_full, uint32_t credit_bytes) override;
   void SuspectLeader(Instant now, NodeId leader) override;
@@ -101,6 +102,7 @@ class CoreImpl final : public EngineCore {
   std::optional<PendingVoterChange> voter_change() const override { return protocol_.membership.voter_change(); }
   bool transferring() const override { return protocol_.transfers.transferring(); }
   std::vector<ReplicaProgress> Progress() const override;
+  std::optional<LeaderVitals> vitals() const override;
   std::vector<Batch> ReadTail(Offset from, size_t bytes_max) const override {
     return state_.log.tail().Read(from, bytes_max);
   }
@@ -301,11 +303,7 @@ std::optional<Instant> CoreImpl::ForDriver(std::optional<Instant> own) const {
 // A state machine goes on working, or hanging, while its group sleeps.
 Instant CoreImpl::FitnessDeadline() const {
   Instant next = Instant::Infinite();
-  if (const auto* const role = std::get_if<Follower>(&state_.role)) {
-    next = protocol_.link.BusyNoticeAt(*role);
-  } else if (std::holds_alternative<Leader>(state_.role) && !state_.voters_in_force().IsSoleVoter(state_.config.self)) {
-    next = protocol_.transfers.ComparisonDeadline();
-  }
+  if (const auto* const role = std::get_if<Follower>(&state_.role)) next = protocol_.link.BusyNoticeAt(*role);
   return std::min(std::max(next, state_.now + absl::Milliseconds(1)), protocol_.candidacy.rests_until());
 }
 
@@ -473,6 +471,13 @@ void CoreImpl::ApplyStalled(Instant now, bool stalled) {
   if (!Begin(now) || stalled == protocol_.candidacy.apply_stalled()) return;
   protocol_.candidacy.set_apply_stalled(stalled);
   PriorityChanged(absl::ZeroDuration());
+}
+
+bool CoreImpl::HandOver(absl::Span<const ReplicaKey> voters, absl::Duration rest) {
+  const Leader* const role = state_.As<Leader>();
+  if (role == nullptr || state_.life != Life::kRuns) return false;
+  if (state_.config.links_are_monitored) protocol_.candidacy.RestUntil(state_.now + rest);
+  return protocol_.transfers.HandOver(*role, voters);
 }
 
 void CoreImpl::SetPriority(Instant now, uint8_t priority) {
@@ -717,6 +722,21 @@ std::vector<ReplicaProgress> CoreImpl::Progress() const {
                    replica.busy, replica.priority, replica.asleep});
   }
   return out;
+}
+
+std::optional<LeaderVitals> CoreImpl::vitals() const {
+  const auto* const role = std::get_if<Leader>(&state_.role);
+  if (role == nullptr || state_.life != Life::kRuns) return std::nullopt;
+  return LeaderVitals{.now = state_.now,
+                      .time_lost = lost_,
+                      .fetch_timeout = state_.timing.Fetch(),
+                      .backlog = &protocol_.candidacy.backlog(),
+                      .own_disk = &state_.disk_wait,
+                      .other_disks = &role->disks_elsewhere,
+                      .apply_stalled = protocol_.candidacy.apply_stalled(),
+                      .is_sole_voter = state_.voters_in_force().IsSoleVoter(state_.config.self),
+                      .has_transfer = protocol_.transfers.is_running(),
+                      .has_voter_change = role->change.has_value()};
 }
 
 RecoveredState::VotersAt CoreImpl::VotersAsOf(Offset end) const { return state_.log.voter_history().AsOf(end); }

@@ -49,14 +49,6 @@ struct EngineConfig : CoreConfig {
   static constexpr NodeId kDisklessIdMin{1'000'000'000};  // observers with such ids keep none
   // While the high watermark is below this offset, even an observer may lead, to pass its log on to the voters.
   Offset leads_until = {};
-  // How long committed records wait for threads that this replica shares with others, while the same overload holds up
-  // its peers. That part of its lag doesn't make a leader slow. Null: none.
-  std::function<absl::Duration()> shared_lag = {};
-  // Whether this leader refuses proposals while its state machine hardly rests. It is then slow even without a lag, but
-  // only beside a voter with spare time. Null: never.
-  std::function<bool()> is_saturated = {};
-  // Whether that voter's state machine rests for most of the time. Null or nullopt: only its busy bit counts.
-  std::function<std::optional<bool>(const ReplicaKey&)> has_spare_time = {};
 };
 
 // The quorum's level (quorate/quorum_level.h) as the log notes it; 0: it has never risen.
@@ -82,6 +74,25 @@ struct ReplicaProgress {
   bool asleep = false;  // it is caught up and reachable now, however old the two times are
 };
 
+class ApplyBacklog;
+class DiskWait;
+class DisksElsewhere;
+
+// What a leader has measured of its own disk and state machine, for its driver to judge. The pointers last until the
+// next event. All times are by the core's clock.
+struct LeaderVitals {
+  Instant now;               // of the last event
+  absl::Duration time_lost;  // the driver's clock is so far ahead
+  absl::Duration fetch_timeout;
+  const ApplyBacklog* backlog = nullptr;
+  const DiskWait* own_disk = nullptr;
+  const DisksElsewhere* other_disks = nullptr;
+  bool apply_stalled = false;
+  bool is_sole_voter = false;
+  bool has_transfer = false;
+  bool has_voter_change = false;
+};
+
 // When a piece of a snapshot may be sent, and how large it may be.
 struct SnapshotTurn {
   Instant at;
@@ -101,11 +112,14 @@ class EngineCore : public Core {
   virtual absl::StatusOr<Offset> ProposeInSessions(Instant now, absl::Span<const absl::string_view> records,
                                                    int64_t wall_ms) = 0;
   // The driver's state machine takes nothing any more, or it does again. While it doesn't, this node doesn't stand for
-  // election, and a leader hands over as soon as there is somebody who can.
+  // election. A leader leads on until the driver calls HandOver.
   virtual void ApplyStalled(Instant now, bool stalled) = 0;
   // How far the driver's state machine has applied the log. Call it after every event or every few. A replica that is
   // far behind lets others lead; without these calls it never counts as behind.
   virtual void NoteApplied(Offset end) = 0;
+  // Leader: begins a transfer to the best of `voters`, as of the last event. Returns false if none of them can lead.
+  // Either way, a replica whose links are monitored has at most priority 1 for the time `rest`.
+  virtual bool HandOver(absl::Span<const ReplicaKey> voters, absl::Duration rest) = 0;
   // The host is sure that this leader is dead.
   virtual void SuspectLeader(Instant now, NodeId leader) = 0;
   // Replaces CoreConfig::priority. Values above kPriorityMax count as that.
@@ -177,6 +191,7 @@ class EngineCore : public Core {
   // Leadership is about to be handed over: no proposals are taken.
   virtual bool transferring() const = 0;
   virtual std::vector<ReplicaProgress> Progress() const = 0;  // leader: voters and observers
+  virtual std::optional<LeaderVitals> vitals() const = 0;     // nullopt unless it leads
   virtual Backlog backlog() const = 0;
 };
 

@@ -404,7 +404,6 @@ void Leading::RunTimersOf(Leader& role) {
   if (state_.now >= role.tick_at) SendBeginEpoch(role);
   if (state_.now >= role.snapshot_send_at) snapshots_.ReadSnapshots(role);
   if (state_.now >= role.relief_at) transfers_.SeekRelief(role);
-  transfers_.HandOverIfSlow(role);
   if (role.watermark_pace.Tick(state_.now)) role.push_needed = true;
 }
 

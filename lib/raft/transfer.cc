@@ -193,7 +193,7 @@ Instant Transfers::TransferDeadline() const {
 }
 
 void Transfers::SeekRelief(Leader& role) {
-  // A stuck state machine is left to HandOverIfSlow.
+  // A stuck state machine is left to the driver, which first waits to hear whether the others are stuck too.
   const bool willing = candidacy_.Priority() != kPriorityNever || candidacy_.apply_stalled();
   // Only records of earlier epochs count. Otherwise an application that is slow to take up each new leadership could
   // pass it around for ever.
@@ -212,16 +212,14 @@ void Transfers::SeekRelief(Leader& role) {
   BeginTransfer(/*id=*/std::nullopt, targets.front(), /*named=*/false, state_.now + state_.timing.PeerChange());
 }
 
-void Transfers::HandOverIfSlow(const Leader& role) {
-  if (transfer_.has_value() || (role.change.has_value() && !candidacy_.apply_stalled())) return;
-  const std::optional<SlowPart> slow = slow_leader_.Compare(role);
-  if (!slow.has_value()) return;
+bool Transfers::HandOver(const Leader& role, absl::Span<const ReplicaKey> voters) {
+  if (transfer_.has_value()) return false;
   const std::vector<ReplicaKey> ranked =
       RankSuccessors(Successors(role, /*only_fetching=*/true), Handover::kOnceCommitted, state_.high_watermark);
-  const auto target = std::ranges::find_first_of(ranked, slow_leader_.faster_voters());
-  if (target == ranked.end()) return;
-  state_.effects.slow_leader = slow;
+  const auto target = std::ranges::find_first_of(ranked, voters);
+  if (target == ranked.end()) return false;
   BeginTransfer(/*id=*/std::nullopt, *target, /*named=*/true, state_.now + 2 * state_.timing.Relief());
+  return true;
 }
 
 std::vector<Successor> Transfers::Successors(const Leader& role, bool only_fetching) const {

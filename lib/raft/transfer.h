@@ -30,13 +30,13 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "absl/types/span.h"
 #include "quorate/types.h"
 #include "quorate/voter_change.h"
 #include "raft/candidacy.h"
 #include "raft/core_state.h"
 #include "raft/roles.h"
 #include "raft/running_change.h"
-#include "raft/slow_leader.h"
 
 namespace quorate::raft {
 
@@ -95,9 +95,9 @@ class Transfers {
   // Starts a transfer that no caller requested. The leader does so if its priority is 0, or if it
   // was elected long before it can serve (candidacy.h).
   void SeekRelief(Leader& role);
-  // Starts a transfer if this leader stays much slower than a ready voter (slow_leader.h).
-  void HandOverIfSlow(const Leader& role);
-  Instant ComparisonDeadline() const { return slow_leader_.Deadline(); }
+  // EngineCore::HandOver.
+  bool HandOver(const Leader& role, absl::Span<const ReplicaKey> voters);
+  bool is_running() const { return transfer_.has_value(); }
   // Returns the other voters, as possible successors. With `only_fetching`, omits voters that haven't fetched recently.
   std::vector<Successor> Successors(const Leader& role, bool only_fetching) const;
   void FailTransfer(Reason reason, absl::string_view why);
@@ -118,7 +118,6 @@ class Transfers {
   Candidacy& candidacy_;
 
   std::optional<RunningTransfer> transfer_;
-  SlowLeader slow_leader_{state_, candidacy_};
 };
 
 }  // namespace quorate::raft

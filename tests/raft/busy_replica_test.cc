@@ -237,15 +237,6 @@ void Reconfigure(BackloggedCluster& c, const std::function<void(EngineConfig&)>&
   REQUIRE(c.RunUntil([&] { return c.Settled(); }, absl::Seconds(10)));
 }
 
-TEST_CASE("M-175: a lag that overloaded hosts share doesn't make a leader slow") {
-  absl::Duration shared = absl::Seconds(1);
-  BackloggedCluster c;
-  Reconfigure(c, [&](EngineConfig& config) { config.shared_lag = [&] { return shared; }; });
-  CHECK(LeadWhileSlow(c, {c.Leader()}, absl::Seconds(10)) >= absl::Seconds(10));
-  shared = absl::Milliseconds(200);
-  CHECK(LeadWhileSlow(c, {c.Leader()}, absl::Seconds(10)) < absl::Seconds(5));
-}
-
 TEST_CASE("A core's clock goes on if time that it has counted is reported as lost") {
   absl::Duration lost;
   BackloggedCluster c;

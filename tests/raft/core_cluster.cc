@@ -62,7 +62,7 @@ void CoreCluster::Start(int id) {
   n.paused = n.hold_disk = n.hold_stores = false;
   n.held.clear();
   n.held_stores.clear();
-  n.core = EngineCore::Make(n.config, Recover(n), n.random.get());
+  n.MakeCore(Recover(n));
   referee().OnStart(n);
   n.core->Start(nodes_.now());
   AfterEvent(n);
@@ -220,7 +220,7 @@ void CoreCluster::AfterEvent(ClusterNode& n) {
   Absorb(n);
   disks_.MaybeTakeSnapshot(n);
   const uint64_t token = ++n.tick_token;
-  const Instant deadline = n.core->NextDeadline();
+  const Instant deadline = n.NextDeadline();
   if (deadline.is_infinite()) return;
   const uint64_t life = n.life;
   nodes_.At(std::max(deadline, nodes_.now()), [this, id = n.id, life, token] {

@@ -56,6 +56,7 @@ RecoveredState CoreDriver::Recover(DrivenCore& node) {
 }
 
 void CoreDriver::Absorb(DrivenCore& node) {
+  node.slow_leader->Step(*node.core, {[] { return false; }, [](const ReplicaKey&) { return std::optional<bool>(); }});
   const Effects effects = node.core->TakeEffects();
   if (effects.halt.has_value()) node.halt = effects.halt;
   OnEffects(node, effects);

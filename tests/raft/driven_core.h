@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/xoshiro.h"
+#include "quorum/flow/slow_leader.h"
 #include "raft/engine_core.h"
 
 namespace quorate::raft {
@@ -62,6 +63,15 @@ struct DrivenCore {
   uint64_t truncations = 0;          // how often the disk's log was truncated or reset
   std::map<NodeId, Endpoint> peers;  // the peers that the core wants connections to
   std::optional<absl::Status> halt;
+  std::optional<quorum::SlowLeader> slow_leader;  // it runs beside the core, as in the engine
+
+  void MakeCore(RecoveredState recovered) {
+    core = EngineCore::Make(config, std::move(recovered), random.get());
+    slow_leader.emplace(config.self, config.timeouts);
+  }
+  [[nodiscard]] Instant NextDeadline() const {
+    return std::min(core->NextDeadline(), slow_leader->NextDeadline(*core));
+  }
 };
 
 }  // namespace quorate::raft

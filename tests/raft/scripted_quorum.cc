@@ -36,7 +36,7 @@ void ScriptedQuorum::Restart(int id, std::optional<LogPosition> lost_end) {
   n.random = std::make_unique<Xoshiro>(serial_);
   RecoveredState recovered = Recover(n);
   recovered.lost_end = lost_end;
-  n.core = EngineCore::Make(n.config, std::move(recovered), n.random.get());
+  n.MakeCore(std::move(recovered));
   referee().OnStart(n);
   n.core->Start(n.now);
   Settle(n);
@@ -53,7 +53,7 @@ bool ScriptedQuorum::RunUntil(const Nodes& nodes, const std::function<bool()>& c
     for (const int id : nodes) {
       if (stopped_clocks.contains(id)) continue;
       node(id).now = node(id).now + kStep;
-      if (core(id).NextDeadline() > node(id).now) continue;
+      if (node(id).NextDeadline() > node(id).now) continue;
       core(id).Tick(node(id).now);
       Settle(node(id));
     }

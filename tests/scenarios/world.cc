@@ -92,7 +92,7 @@ void World::Start(Node& node) {
   node.seen_leader = kNoNode;
   node.seen_epoch = node.disk.election.has_value() ? node.disk.election->epoch : Epoch();
 
-  node.core = raft::EngineCore::Make(node.config, Recover(node), node.random.get());
+  node.MakeCore(Recover(node));
   referee().OnStart(node);
   Do(node, [](raft::EngineCore& core, Instant now) { core.Start(now); });
 }
@@ -203,7 +203,7 @@ Node* World::NextTimer(const std::vector<Node*>& nodes, const std::map<int, Inst
   Node* next = nullptr;
   for (Node* node : nodes) {
     if (!node->running() || node->paused) continue;
-    const Instant deadline = node->core->NextDeadline();
+    const Instant deadline = node->NextDeadline();
     if (deadline.is_infinite()) continue;
     const absl::Duration due = std::max(deadline, node->now) - began.at(node->id);
     if (due > limit || (next != nullptr && due >= *at)) continue;
@@ -238,8 +238,8 @@ bool World::Campaign(Node& node) {
     const ReplicaRole role = node.core->role();
     const bool stood = stands();
     if (timers == 0) ReportLosses({&node});
-    if (node.core->NextDeadline().is_infinite()) return false;
-    node.now = std::max(node.now, node.core->NextDeadline());
+    if (node.NextDeadline().is_infinite()) return false;
+    node.now = std::max(node.now, node.NextDeadline());
     Do(node, [](raft::EngineCore& core, Instant now) { core.Tick(now); });
     // A new round of one that stands already is a new pre-election, or the step to a candidate.
     if (stands() && (!stood || role != node.core->role())) return true;

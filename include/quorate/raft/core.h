@@ -191,8 +191,6 @@ struct PeerAddress {
   std::optional<Endpoint> endpoint;  // nullopt: forget it
 };
 
-enum class SlowPart : uint8_t { kDisk, kStateMachine };
-
 struct Effects {
   std::vector<LogOperation> log;            // do in order
   uint64_t log_generation = 0;              // give it back with LogDurable
@@ -220,8 +218,6 @@ struct Effects {
   // The log had only the quorum's own records, and is emptied to join another history: apply from offset 0 again.
   bool forget_applied = false;
   bool snapshot_wanted = false;  // leader: a follower needs one; only inside a QuorumNode
-  // Leader: it begins to hand over, because this part has stayed much slower than another voter's. For the log.
-  std::optional<SlowPart> slow_leader = std::nullopt;
 };
 
 // This replica's place in the quorum's history. The texts are as in QuorumDescription.

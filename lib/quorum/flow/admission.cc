@@ -17,7 +17,7 @@ constexpr size_t kRefusalsPerTurn = 256;
 constexpr absl::Duration kHeldLong = absl::Seconds(1);
 constexpr absl::Duration kCalmAfter = Episode::kCalmAfter;
 constexpr absl::Duration kLookAtHeldEvery = absl::Milliseconds(500);
-// A slow leader hands over between these two (raft/slow_leader.h).
+// A slow leader hands over between these two (quorum/flow/slow_leader.h).
 constexpr absl::Duration kHandOverTime = absl::Seconds(3);
 constexpr absl::Duration kOverloadLastsAfter = absl::Seconds(4);
 constexpr absl::Duration kWayBack = absl::Milliseconds(100);

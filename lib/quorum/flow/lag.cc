@@ -193,7 +193,7 @@ void Lag::WatchFollowers(Instant now) {
 
 bool Lag::IsSaturated() const { return BusyShare(context_.Now()) >= kSaturatedShare; }
 
-// The core calls this, so the question leaves after the event.
+// The questions leave in AfterEvents.
 std::optional<bool> Lag::HasSpareTime(const ReplicaKey& voter) {
   const Instant now = context_.Now();
   if (to_ask_.empty() && now - asked_at_ >= kLagStep) {

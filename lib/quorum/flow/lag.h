@@ -5,7 +5,7 @@
 // *notes* of its position, and only after progress, so silence is growing lag.
 //
 // A note also has the sender's *busy share*: the part of the last second in which it had records to apply. A leader
-// that may be slow asks for it (raft/slow_leader.h).
+// that may be slow asks for it (quorum/flow/slow_leader.h).
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_FLOW_LAG_H_

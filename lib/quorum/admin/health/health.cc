@@ -75,10 +75,10 @@ void Health::LogRefusedLife(const raft::RefusedLife& life) {
   });
 }
 
-void Health::LogSlowLeader(raft::SlowPart part) {
+void Health::LogSlowLeader(SlowPart part) {
   context_.Log(LogLevel::kWarning, "quorum",
                absl::StrCat("event=slow_leader epoch=", context_.core->epoch().value(), " cause=\"its ",
-                            part == raft::SlowPart::kDisk ? "disk" : "state machine",
+                            part == SlowPart::kDisk ? "disk" : "state machine",
                             " stays much slower than another voter's\" next=\"hands leadership to that voter\""));
 }
 

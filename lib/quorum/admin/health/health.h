@@ -13,6 +13,7 @@
 #include "base/lasting_condition.h"
 #include "quorum/context/engine_context.h"
 #include "quorum/context/peer_links.h"
+#include "quorum/flow/slow_leader.h"
 
 namespace quorate::quorum {
 
@@ -24,7 +25,7 @@ class Health {
   void WatchLeaderless(const Leadership& before);
   void WatchDisk();
   void LogRefusedLife(const raft::RefusedLife& life);
-  void LogSlowLeader(raft::SlowPart part);
+  void LogSlowLeader(SlowPart part);
   void LogHistory(const raft::HistoryStatus& status);
   // Ends the repeated "no leader" warnings. This method logs nothing, because the engine logs the new leader itself.
   void LeaderIsKnown();
