@@ -87,21 +87,15 @@ setup_configure() {
 
 # ---- Building --------------------------------------------------------------------------------------------------------
 
-# Prints the commands that the targets still need. A dry run of build.ninja itself would end at CMake's check of its globs.
+# Prints the steps that the targets still need. A dry run of build.ninja itself would end at CMake's check of its globs.
 setup_pending_commands() {
   echo 'include build.ninja' >"$SETUP_BUILD/dry-run.ninja"
-  ninja -C "$SETUP_BUILD" -f dry-run.ninja -n -v "$@"
-}
-
-setup_time_left() {
-  LC_ALL=C awk -v "jobs=$SETUP_COMPILERS" -v "elapsed=$2" -f "$SETUP_ROOT/cmake/time_left.awk" \
-    "$SETUP_BUILD/costs.txt" "$1" "$SETUP_BUILD/.ninja_log"
+  ninja -C "$SETUP_BUILD" -f dry-run.ninja -n "$@"
 }
 
 # setup_build [TARGET…]: configures when needed and builds; quick and quiet when all is up to date.
 setup_build() {
-  local pending SETUP_COMPILERS=${QUORATE_JOBS:-$(nproc 2>/dev/null || echo 2)}
-  local -x NINJA_STATUS='[%f/%t] '
+  local pending jobs=${QUORATE_JOBS:-$(nproc 2>/dev/null || echo 2)}
   (($# > 0)) || set -- all
   setup_open_build
   # ninja could take the link for its own, current output.
@@ -109,10 +103,8 @@ setup_build() {
   if pending=$(setup_pending_commands "$@" 2>&1) && [[ $pending == *"no work to do"* ]]; then
     setup_say "Up to date: nothing to build."
   else
-    setup_say "Building ($SETUP_PRESET, $SETUP_COMPILERS at a time) in $SETUP_BUILD"
-    LC_ALL=C awk -f "$SETUP_ROOT/cmake/compile_costs.awk" <<<"$pending" >"$SETUP_BUILD/costs.txt" || true
-    SETUP_PROGRESS=setup_time_left setup_run "the build" build \
-      cmake --build "$SETUP_BUILD" --parallel "$SETUP_COMPILERS" --target "$@"
+    setup_say "Building ($SETUP_PRESET, $jobs at a time) in $SETUP_BUILD"
+    setup_show "the build" cmake --build "$SETUP_BUILD" --parallel "$jobs" --target "$@"
     setup_note "Built in $REPLY."
   fi
   setup_link_program

@@ -68,7 +68,7 @@ setup_install_with_apt() {
     apt=(sudo "${apt[@]}")
   fi
   # One broken source fails the update, although the others may have everything.
-  (setup_run "apt-get update" apt-update "${apt[@]}" update) || true
+  (setup_show "apt-get update" "${apt[@]}" update) || true
   while read -r sets _ least package _; do
     offered=$(LC_ALL=C apt-cache policy "$package" | sed -n '3s/^ *Candidate: \([0-9]*:\)\?\([0-9]\)/\2/p')
     if [[ -n $offered ]] && setup_is_at_least "$offered" "$least"; then
@@ -79,7 +79,7 @@ setup_install_with_apt() {
     fi
   done <<<"$1"
   setup_say "Installing ${#packages[@]} packages with apt: ${packages[*]}"
-  setup_run "apt-get install" apt-install "${apt[@]}" install -y --no-install-recommends "${packages[@]}"
+  setup_show "apt-get install" "${apt[@]}" install -y --no-install-recommends "${packages[@]}"
   setup_note "Installed in $REPLY."
   SETUP_OBSTACLE="apt has installed them, but PATH or CXX lead to other versions."
 }
@@ -122,7 +122,7 @@ setup_install_with_conda() {
   # Without a writable home, the downloads need another place.
   local variables=()
   [[ -w ${HOME:-} ]] || variables=("HOME=$SETUP_ROOT/build")
-  setup_run "${program##*/}" conda env "${variables[@]}" \
+  setup_show "${program##*/}" env "${variables[@]}" \
     "$program" "$verb" -y -p "$SETUP_CONDA" --override-channels -c conda-forge "${packages[@]}"
   setup_note "Installed in $REPLY."
 }

@@ -19,9 +19,9 @@ SETUP_LOGS=$SETUP_ROOT/build/logs
 SETUP_KAFKA=$SETUP_ROOT/build/kafka
 
 if [[ -t 1 && ${TERM:-dumb} != dumb && -z ${NO_COLOR:-} ]]; then
-  SETUP_BOLD=$'\e[1m' SETUP_DIM=$'\e[2m' SETUP_RED=$'\e[31m' SETUP_GREEN=$'\e[32m' SETUP_OFF=$'\e[0m'
+  SETUP_BOLD=$'\e[1m' SETUP_RED=$'\e[31m' SETUP_GREEN=$'\e[32m' SETUP_OFF=$'\e[0m'
 else
-  SETUP_BOLD='' SETUP_DIM='' SETUP_RED='' SETUP_GREEN='' SETUP_OFF=''
+  SETUP_BOLD='' SETUP_RED='' SETUP_GREEN='' SETUP_OFF=''
 fi
 
 setup_say() { printf '%s==>%s %s\n' "$SETUP_BOLD" "$SETUP_OFF" "$*"; }
@@ -42,50 +42,26 @@ setup_seconds_since() {
   printf -v REPLY '%d.%d s' $((ms / 1000)) $((ms % 1000 / 100))
 }
 
-setup_last_line() { tail -c 400 "$1" | tr '\r' '\n' | tail -n 1; }
-
-# Shows the last line of a growing log, until the command that writes it is over. On a terminal it rewrites one
-# line; elsewhere it says something every 15 seconds, so that a log of CI shows life without drowning.
-# SETUP_PROGRESS may name a function that makes another line of the log and the elapsed seconds.
-setup_watch() {
-  local log=$1 started=$2 owner=$$ last='' ticks=0 width
-  while kill -0 "$owner" 2>/dev/null; do
-    sleep 0.5
-    ((++ticks))
-    [[ -t 1 ]] || ((ticks % 30 == 0)) || continue
-    setup_seconds_since "$started"
-    last=$("${SETUP_PROGRESS:-setup_last_line}" "$log" "${REPLY% s}" 2>/dev/null) || true
-    if [[ -t 1 ]]; then
-      width=$(($(tput cols 2>/dev/null || echo 100) - 16))
-      ((width < 20)) && width=20
-      printf '\r\e[K    %s%s  %s%s' "$SETUP_DIM" "$REPLY" "${last:0:width}" "$SETUP_OFF"
-    else
-      printf '    %s  %s\n' "$REPLY" "${last:0:110}"
-    fi
-  done
-}
-
-# setup_run WHAT LOGNAME COMMAND…: runs it with its output in a log, shows progress, and on failure the log's end.
-setup_run() {
-  local what=$1 log=$SETUP_LOGS/$2.log started watcher status=0
-  shift 2
-  mkdir -p "$SETUP_LOGS"
+# setup_show WHAT COMMAND…: runs a long command, which shows its own progress. REPLY gets the time that it took.
+setup_show() {
+  local what=$1 started status=0
+  shift
   setup_now_ms
   started=$REPLY
-  : >"$log"
-  # The watcher's last sleep outlives it, and must not keep the build's lock.
-  setup_watch "$log" "$started" 9>&- &
-  watcher=$!
-  "$@" >"$log" 2>&1 </dev/null || status=$?
-  kill "$watcher" 2>/dev/null || true
-  wait "$watcher" 2>/dev/null || true
-  [[ -t 1 ]] && printf '\r\e[K'
+  "$@" </dev/null || status=$?
   setup_seconds_since "$started"
-  if ((status != 0)); then
-    printf '%serror:%s %s failed after %s. The end of %s:\n\n' "$SETUP_RED" "$SETUP_OFF" "$what" "$REPLY" "$log" >&2
-    tail -n 40 "$log" >&2
-    exit 1
-  fi
+  ((status == 0)) || setup_fail "$what failed after $REPLY."
+}
+
+# setup_run WHAT LOGNAME COMMAND…: runs it with its output in a log, and on failure shows the log's end.
+setup_run() {
+  local what=$1 log=$SETUP_LOGS/$2.log
+  shift 2
+  mkdir -p "$SETUP_LOGS"
+  "$@" >"$log" 2>&1 </dev/null && return
+  printf '%serror:%s %s failed. The end of %s:\n\n' "$SETUP_RED" "$SETUP_OFF" "$what" "$log" >&2
+  tail -n 40 "$log" >&2
+  exit 1
 }
 
 source "$SETUP_ROOT/cmake/packages.sh"

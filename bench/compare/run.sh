@@ -114,7 +114,7 @@ install_peers() {
   setup_run "apt-get update" apt-update \
     "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 update -q
   forbid_services
-  setup_run "apt-get install" apt-install-peers "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
+  setup_show "apt-get install" "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
     apt-get -o DPkg::Lock::Timeout=300 -o Dpkg::Use-Pty=0 install -y -q --no-install-recommends "${missing[@]}"
   setup_note "Installed in $REPLY."
   # Not at the next boot either. Only etcd-server brings a service; one that was there before stays as it was.

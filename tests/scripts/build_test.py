@@ -80,23 +80,9 @@ class Scripts(unittest.TestCase):
         (self.root / "broken").touch()
         self.assertIn("tests/run.sh --full", self.shell("! tests/run.sh").splitlines()[-1])
 
-    def test_the_time_left_follows_the_sizes_and_the_machine(self) -> None:
-        commands = ""
-        for name, lines in (("small", 10_000), ("large", 100_000)):
-            (self.root / f"{name}.cc").write_text("\n" * lines)
-            (self.root / f"{name}.cxx").write_text(f'#include "{self.root}/{name}.cc"\n')
-            commands += f"c++ -O2 -o {name}.o -c {self.root}/{name}.cxx\n"
-        (self.root / "output").write_text("[1/3] Building CXX object small.o\n")
-        self.shell(f"awk -f cmake/compile_costs.awk >costs.txt <<<'{commands}'")
-
-        def minutes(for_small: int, elapsed: int) -> int:
-            (self.root / ".ninja_log").write_text(f"0\t{for_small}000\t0\tsmall.o\t0\n")
-            line = self.shell(f"SETUP_BUILD=. SETUP_COMPILERS=1 setup_time_left output {elapsed}")
-            return int(re.fullmatch(r"\[1/3\] about (\d+) min left\n", line)[1])
-
-        self.assertAlmostEqual(minutes(60, 60), 10, delta=1)
-        self.assertAlmostEqual(minutes(120, 120), 20, delta=3)
-        self.assertEqual(minutes(60, 300), minutes(60, 60) - 4)
+    def test_ninja_shows_its_own_progress_and_errors(self) -> None:
+        self.assertRegex(self.shell("setup_build product"), r"(?s)\[\d+/\d+\] Generating bin/quorate.*Built in")
+        self.assertRegex(self.shell("! (setup_build missing)"), "(?s)unknown target 'missing'.*the build failed")
 
 
 if __name__ == "__main__":
