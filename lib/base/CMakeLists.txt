@@ -6,6 +6,7 @@ quorate_room(base
                problem_kinds.cc recent_problems.cc roll.cc session_id.cc
   DEPENDS absl::status absl::statusor absl::strings absl::time absl::span absl::any_invocable absl::function_ref
           absl::flat_hash_map absl::btree absl::hash absl::inlined_vector absl::str_format)
+target_include_directories(quorate_base SYSTEM PRIVATE ${QUORATE_UTFCPP_HEADERS})
 if(QUORATE_ISAL)
   target_link_libraries(quorate_base PRIVATE PkgConfig::ISAL)
   target_compile_definitions(quorate_base PRIVATE QUORATE_ISAL)
@@ -32,8 +33,8 @@ target_include_directories(quorate_base PRIVATE ${PROJECT_BINARY_DIR}/generated)
 # system: the real clock, entropy, files and threads (quorate/system.h). What runs in the simulator doesn't link it.
 quorate_room(system
   SOURCES host_handle.cc platform.cc platform_posix.cc posix_file_system.cc system_clock.cc system_random.cc
-          thread_executor.cc thread_pool.cc
-  COLD_SOURCES memory_budget.cc probes.cc stderr_log_sink.cc
+          thread_executor.cc thread_pool.cc threads.cc
+  COLD_SOURCES memory_budget.cc probes.cc stderr_log_sink.cc text_file.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS Threads::Threads)
 if(QUORATE_POSIX_FALLBACKS)

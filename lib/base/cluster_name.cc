@@ -14,6 +14,13 @@ constexpr size_t kNameBytesMax = 255;
 
 absl::Status Invalid(absl::string_view what) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, what); }
 
+bool IsPrintableName(absl::string_view text) {
+  while (!text.empty()) {
+    if (IsControlCharacter(TakeUtf8Character(&text).value_or(0))) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text) {
@@ -23,7 +30,7 @@ absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text) {
   if (text.size() > kNameBytesMax) {
     return Invalid(absl::StrCat("a cluster's id may have at most ", kNameBytesMax, " bytes, not ", text.size()));
   }
-  if (ReadableText(text) != text || absl::StripAsciiWhitespace(text).empty()) {
+  if (!IsPrintableName(text) || absl::StripAsciiWhitespace(text).empty()) {
     return Invalid(absl::StrCat("'", ReadableText(text), "' can't be a cluster's id: it must be readable text"));
   }
   // Hash the name with 128-bit FNV-1a, and format the hash as a UUID of version 8.

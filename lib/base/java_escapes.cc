@@ -61,13 +61,6 @@ char Unescaped(char c) {
   }
 }
 
-uint32_t CodeOf(absl::string_view character) {
-  if (character.size() == 1) return static_cast<uint8_t>(character[0]);
-  uint32_t code = static_cast<uint8_t>(character[0]) & (0x7Fu >> character.size());
-  for (const char c : character.substr(1)) code = (code << 6) | (static_cast<uint8_t>(c) & 0x3Fu);
-  return code;
-}
-
 }  // namespace
 
 bool UnescapeJava(absl::string_view text, std::string* out) {
@@ -91,11 +84,11 @@ bool UnescapeJava(absl::string_view text, std::string* out) {
 
 std::string EscapeJavaValue(absl::string_view text) {
   std::string out;
-  for (size_t at = 0, length = 0; at < text.size(); at += length) {
-    length = Utf8CharacterBytes(text.substr(at));
-    if (length == 0) length = 1;
-    const uint32_t code = CodeOf(text.substr(at, length));
-    const bool outer_blank = code == ' ' && (at == 0 || at + 1 == text.size());
+  for (absl::string_view rest = text; !rest.empty();) {
+    const bool is_first = rest.size() == text.size();
+    const auto byte = static_cast<uint8_t>(rest[0]);
+    const uint32_t code = TakeUtf8Character(&rest).value_or(byte);
+    const bool outer_blank = code == ' ' && (is_first || rest.empty());
     if (code >= 0x10000) {
       absl::StrAppendFormat(&out, "\\u%04x\\u%04x", 0xD800 + ((code - 0x10000) >> 10), 0xDC00 + (code & 0x3FF));
     } else if (code < 0x20 || code > 0x7E || outer_blank) {

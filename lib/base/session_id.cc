@@ -4,9 +4,9 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/utf8.h"
 #include "quorate/client_session.h"
 #include "quorate/status.h"
 
@@ -29,8 +29,8 @@ absl::StatusOr<SessionId> SessionId::Parse(absl::string_view text) {
     return SessionId{Epoch(static_cast<int32_t>(epoch)), Offset(static_cast<int64_t>(offset))};
   }
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                   absl::StrCat("a session's id has ", kDigits, " hexadecimal digits, unlike \"",
-                                absl::CHexEscape(text.substr(0, 2 * kDigits)), "\""));
+                   absl::StrCat("a session's id has ", kDigits, " hexadecimal digits, unlike ",
+                                QuotedText(text.substr(0, 2 * kDigits))));
 }
 
 }  // namespace quorate

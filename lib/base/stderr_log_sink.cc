@@ -9,6 +9,7 @@
 #include "absl/time/clock.h"
 #include "base/mutex.h"
 #include "base/platform.h"
+#include "base/utf8.h"
 #include "quorate/log_sinks.h"
 
 namespace quorate {
@@ -46,7 +47,7 @@ class StderrSink final : public LogSink {
     constexpr std::array<const char*, 4> kNames = {"DEBUG", "INFO", "WARN", "ERROR"};
     const MutexLock lock(mutex_);  // a pipe splits long lines
     WriteToStderr(absl::StrCat(absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ ", absl::Now(), absl::UTCTimeZone()),
-                               kNames[static_cast<size_t>(level)], " [", component, "] ", line, "\n"));
+                               kNames[static_cast<size_t>(level)], " [", component, "] ", ReadableText(line), "\n"));
   }
 
  private:

@@ -8,7 +8,6 @@
 #include <map>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "base/threads.h"
@@ -119,8 +118,8 @@ class ThreadExecutor final : public Executor {
   std::map<TimerId, Instant> deadline_of_;              // guarded by mutex_; the same timers, by id
   TimerId last_timer_ = kNoTimer;                       // guarded by mutex_
   bool stopping_ = false;                               // guarded by mutex_
-  bool idle_ = false;   // guarded by mutex_; the thread sleeps: only then does a post cost a wake-up
-  std::thread thread_;  // last: starts when all else stands
+  bool idle_ = false;  // guarded by mutex_; the thread sleeps: only then does a post cost a wake-up
+  Thread thread_;      // last: starts when all else stands
 };
 
 class Factory final : public ExecutorFactory {

@@ -5,7 +5,6 @@
 #include <list>
 #include <map>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -41,7 +40,7 @@ class ThreadPool final : public ExecutorFactory {
   absl::Status Start() {
     const MutexLock lock(mutex_);
     if (absl::Status hired = Hire(); !hired.ok()) return hired;
-    absl::StatusOr<std::thread> keeper = TryStartThread("quorate-clock", [this] { KeepTime(); });
+    absl::StatusOr<Thread> keeper = TryStartThread("quorate-clock", [this] { KeepTime(); });
     if (!keeper.ok()) return keeper.status();
     keeper_ = *std::move(keeper);
     return absl::OkStatus();
@@ -70,7 +69,7 @@ class ThreadPool final : public ExecutorFactory {
   };
   struct Worker {
     enum class State : uint8_t { kIdle, kBusy, kSeenBusy };
-    std::thread thread;
+    Thread thread;
     State state = State::kIdle;
     pid_t id = 0;
     // While many sleep, it outlasts a turn, so that executors that each sleep briefly keep their threads.
@@ -139,7 +138,7 @@ class ThreadPool final : public ExecutorFactory {
   absl::Status Hire() QUORATE_REQUIRES(mutex_) {
     while (workers_.size() < threads_ + std::min(blocked_, kBlockedThreadsMax)) {
       const auto worker = workers_.emplace(workers_.end());
-      absl::StatusOr<std::thread> thread = TryStartThread(name_, [this, worker] { Work(worker); });
+      absl::StatusOr<Thread> thread = TryStartThread(name_, [this, worker] { Work(worker); });
       if (!thread.ok()) {
         workers_.erase(worker);
         return thread.status();
@@ -236,7 +235,7 @@ class ThreadPool final : public ExecutorFactory {
 
   const std::string name_;
   const size_t threads_;
-  std::thread keeper_;
+  Thread keeper_;
 
   Mutex mutex_;
   CondVar work_;  // for the workers

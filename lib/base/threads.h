@@ -19,6 +19,7 @@
 #include <signal.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <thread>
@@ -53,12 +54,37 @@ class SignalsBlocked {
 // True on the threads of StartThread, which need no system call to hold a signal back.
 inline thread_local bool thread_blocks_signals = false;
 
+// Like std::thread, which can't set the size of its stack. This one gets at least 8 MiB, unless address space is
+// scarce. The destructor joins.
+class Thread {
+ public:
+  Thread() = default;
+  // Use StartThread.
+  explicit Thread(Task run);
+  Thread(Thread&& other) noexcept { *this = std::move(other); }
+  Thread& operator=(Thread&& other) noexcept {
+    handle_.swap(other.handle_);
+    usual_.swap(other.usual_);
+    return *this;
+  }
+  ~Thread() { join(); }
+
+  [[nodiscard]] bool joinable() const { return handle_.has_value(); }
+  [[nodiscard]] pthread_t native_handle() const { return handle_.value_or(pthread_t{}); }
+  void join();
+  void detach();
+
+ private:
+  std::optional<pthread_t> handle_;
+  std::thread usual_;  // owns `handle_` if the system has refused the larger stack
+};
+
 // Throws std::system_error if the thread can't be created, as std::thread does.
 template <typename Run>
-std::thread StartThread(absl::string_view name, Run run) {
+Thread StartThread(absl::string_view name, Run run) {
   const SignalsBlocked blocked;
   // The kernel keeps 15 characters of a thread's name.
-  return std::thread([name = std::string(name.substr(0, 15)), run = std::move(run)]() mutable {
+  return Thread([name = std::string(name.substr(0, 15)), run = std::move(run)]() mutable {
     thread_blocks_signals = true;
     platform::NameThisThread(name.c_str());
     std::move(run)();
@@ -73,7 +99,7 @@ inline absl::Status NoThreadError(const std::system_error& error) {
 
 // Like StartThread, but returns ResourceExhausted if the thread can't be created.
 template <typename Run>
-absl::StatusOr<std::thread> TryStartThread(absl::string_view name, Run run) {
+absl::StatusOr<Thread> TryStartThread(absl::string_view name, Run run) {
   try {
     return StartThread(name, std::move(run));
   } catch (const std::system_error& error) {

@@ -1,100 +1,97 @@
 #include "base/utf8.h"
 
+// Under its own name, the linker would mix our utfcpp with the application's, which may be another release.
+#define utf8 quorate_utf8  // NOLINT(readability-identifier-naming)
+#include <utf8.h>
+#undef utf8
+
+#include <cstdint>
+#include <iterator>
+
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 
 namespace quorate {
 namespace {
 
-// Element N is the smallest code point whose encoding needs N bytes. Encoding a smaller code point in N bytes is
-// invalid UTF-8 (an "overlong" encoding).
-constexpr uint32_t kFirstOfLength[] = {0, 0, 0x80, 0x800, 0x10000};
-constexpr uint32_t kCodesEnd = 0x110000;
-
-size_t LengthByFirstByte(uint8_t first) {
-  if (first < 0x80) return 1;
-  if (first < 0xC0) return 0;
-  if (first < 0xE0) return 2;
-  if (first < 0xF0) return 3;
-  return first < 0xF8 ? 4 : 0;
-}
-
-bool IsHalfOfPair(uint32_t code) { return code >= 0xD800 && code < 0xE000; }
-
-// Whether this is a control character: U+0000 to U+001F, or U+007F to U+009F. Terminals interpret both ranges.
-bool IsControl(absl::string_view character) {
-  const auto first = static_cast<uint8_t>(character[0]);
-  if (character.size() == 1) return first < 0x20 || first == 0x7F;
-  return character.size() == 2 && first == 0xC2 && static_cast<uint8_t>(character[1]) < 0xA0;
+// Beside the control characters, these are Unicode's separators of lines and paragraphs, and its Bidi_Control.
+bool NeedsEscape(char32_t c) {
+  return IsControlCharacter(c) || c == 0x061C || c == 0x200E || c == 0x200F || (c >= 0x2028 && c <= 0x202E) ||
+         (c >= 0x2066 && c <= 0x2069);
 }
 
 }  // namespace
 
-size_t Utf8CharacterBytes(absl::string_view text) {
-  if (text.empty()) return 0;
-  const auto first = static_cast<uint8_t>(text[0]);
-  const size_t length = LengthByFirstByte(first);
-  if (length <= 1) return length;
-  if (length > text.size()) return 0;
-  uint32_t code = first & (0x7Fu >> length);
-  for (size_t i = 1; i < length; ++i) {
-    const auto next = static_cast<uint8_t>(text[i]);
-    if ((next & 0xC0) != 0x80) return 0;
-    code = (code << 6) | (next & 0x3Fu);
+bool IsUtf8(absl::string_view text) { return quorate_utf8::is_valid(text.begin(), text.end()); }
+
+std::optional<char32_t> TakeUtf8Character(absl::string_view* text) {
+  constexpr size_t kCharacterBytesMax = 4;
+  const absl::string_view head = text->substr(0, kCharacterBytesMax);
+  const char* at = head.data();
+  if (quorate_utf8::find_invalid(at, at + head.size()) == at) {
+    text->remove_prefix(1);
+    return std::nullopt;
   }
-  return code < kFirstOfLength[length] || code >= kCodesEnd || IsHalfOfPair(code) ? 0 : length;
+  const char32_t character = quorate_utf8::unchecked::next(at);
+  text->remove_prefix(static_cast<size_t>(at - head.data()));
+  return character;
 }
 
-bool IsUtf8(absl::string_view text) {
-  while (!text.empty()) {
-    const size_t length = Utf8CharacterBytes(text);
-    if (length == 0) return false;
-    text.remove_prefix(length);
-  }
-  return true;
+void AppendUtf8(char32_t character, std::string* out) {
+  quorate_utf8::unchecked::append(character, std::back_inserter(*out));
 }
 
-void AppendUtf8(uint32_t code, std::string* out) {
-  const auto add = [out](uint32_t byte) { out->push_back(static_cast<char>(byte)); };
-  if (code < 0x80) return add(code);
-  if (code < 0x800) {
-    add(0xC0 | (code >> 6));
-  } else if (code < 0x10000) {
-    add(0xE0 | (code >> 12));
-    add(0x80 | ((code >> 6) & 0x3F));
-  } else {
-    add(0xF0 | (code >> 18));
-    add(0x80 | ((code >> 12) & 0x3F));
-    add(0x80 | ((code >> 6) & 0x3F));
-  }
-  add(0x80 | (code & 0x3F));
-}
+bool IsFileText(absl::string_view text) { return IsUtf8(text) && !absl::StrContains(text, '\0'); }
 
-std::string Utf8FromLatin1(absl::string_view text) {
-  std::string out;
-  out.reserve(text.size());
-  for (const char c : text) AppendUtf8(static_cast<uint8_t>(c), &out);
-  return out;
+std::string DescribeEncodingProblem(absl::string_view text) {
+  int64_t number = 0;
+  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
+    ++number;
+    if (!IsFileText(line)) return absl::StrCat("line ", number, " ", kNotFileText);
+  }
+  return "";
 }
 
 std::string ReadableText(absl::string_view text) {
   std::string out;
+  out.reserve(text.size());
   while (!text.empty()) {
-    const size_t length = Utf8CharacterBytes(text);
-    const absl::string_view character = text.substr(0, length == 0 ? 1 : length);
-    text.remove_prefix(character.size());
-    if (length > 0 && !IsControl(character)) {
-      out.append(character.data(), character.size());
-      continue;
+    const absl::string_view before = text;
+    const std::optional<char32_t> c = TakeUtf8Character(&text);
+    if (c.has_value() && !NeedsEscape(*c)) {
+      out.append(before.data(), before.size() - text.size());
+    } else if (c == U'\n' || c == U'\r' || c == U'\t') {
+      out += c == U'\n' ? "\\n" : c == U'\r' ? "\\r" : "\\t";
+    } else if (c.has_value() && *c >= 0x80) {
+      absl::StrAppendFormat(&out, "\\u%04x", uint32_t{*c});
+    } else {
+      absl::StrAppendFormat(&out, "\\x%02x", static_cast<uint8_t>(before[0]));
     }
-    for (const char c : character) absl::StrAppendFormat(&out, "\\x%02x", static_cast<uint8_t>(c));
   }
   return out;
 }
 
 std::string QuotedText(absl::string_view text) {
   return absl::StrCat("\"", ReadableText(absl::StrReplaceAll(text, {{"\\", "\\\\"}, {"\"", "\\\""}})), "\"");
+}
+
+std::string ReadableJson(absl::string_view json) {
+  std::string out;
+  out.reserve(json.size());
+  while (!json.empty()) {
+    const absl::string_view before = json;
+    const char32_t c = TakeUtf8Character(&json).value_or(0);
+    // JSON allows the characters below a space only between its values.
+    if (c >= U' ' && NeedsEscape(c)) {
+      absl::StrAppendFormat(&out, "\\u%04x", uint32_t{c});
+    } else {
+      out.append(before.data(), before.size() - json.size());
+    }
+  }
+  return out;
 }
 
 }  // namespace quorate

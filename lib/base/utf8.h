@@ -1,31 +1,31 @@
 // File: base/utf8.h
 //
-// UTF-8 helpers for untrusted text, such as files that may be in an older encoding, and names that a user typed.
+// What the libraries need of UTF-8 beyond quorate/text.h. Only utf8.cc includes utfcpp.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_UTF8_H_
 #define QUORATE_BASE_UTF8_H_
 
-#include <cstddef>
-#include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/strings/string_view.h"
+#include "quorate/text.h"
 
 namespace quorate {
 
-// Returns the length in bytes of the first character of `text`, or 0 if that character isn't valid UTF-8.
-size_t Utf8CharacterBytes(absl::string_view text);
-bool IsUtf8(absl::string_view text);
+// Removes the first character from `text`, which must not be empty. If that isn't valid UTF-8, it removes one byte, and
+// returns nullopt.
+std::optional<char32_t> TakeUtf8Character(absl::string_view* text);
+// `character` must be below 0x110000, and no surrogate.
+void AppendUtf8(char32_t character, std::string* out);
+// Terminals interpret both ranges.
+inline bool IsControlCharacter(char32_t c) { return c < 0x20 || (c >= 0x7F && c < 0xA0); }
 
-// `code` is a code point, below 0x110000.
-void AppendUtf8(uint32_t code, std::string* out);
-std::string Utf8FromLatin1(absl::string_view text);
-
-// Escapes text for use in a message. Control characters and invalid bytes become escapes such as \x0a.
-std::string ReadableText(absl::string_view text);
-// Like ReadableText, but quoted, for use as one value of a log line.
-std::string QuotedText(absl::string_view text);
+// Whether a parser may take `text` from a file: it is UTF-8, and has no zero byte, which wider encodings are full of.
+bool IsFileText(absl::string_view text);
+// Follows the name of what fails IsFileText.
+inline constexpr absl::string_view kNotFileText = "isn't UTF-8 text: save the file as UTF-8";
 
 }  // namespace quorate
 

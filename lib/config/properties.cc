@@ -7,16 +7,27 @@
 #include "absl/strings/strip.h"
 #include "base/java_escapes.h"
 #include "base/utf8.h"
+#include "quorate/status.h"
 
 namespace quorate::config {
 namespace {
 
 // More than any sane file, and little enough to parse without a thought.
 constexpr size_t kTextBytesMax = 1u << 20;
-// Some editors put it before the first character.
-constexpr absl::string_view kByteOrderMark = "\xef\xbb\xbf";
 
 bool IsBlank(char c) { return c == ' ' || c == '\t' || c == '\f'; }
+
+bool EndsWithOddBackslashes(absl::string_view line) {
+  size_t count = 0;
+  while (count < line.size() && line[line.size() - 1 - count] == '\\') ++count;
+  return count % 2 == 1;
+}
+
+size_t CountTrailingBlanks(absl::string_view value) {
+  size_t count = 0;
+  for (; !value.empty() && IsBlank(value.back()); ++count) value.remove_suffix(1);
+  return count > 0 && EndsWithOddBackslashes(value) ? count - 1 : count;
+}
 
 // Lines as the format sees them: comments and blank lines are gone, continued lines are one.
 struct LogicalLine {
@@ -65,12 +76,6 @@ class LineReader {
     return line;
   }
 
-  static bool EndsWithOddBackslashes(absl::string_view line) {
-    size_t count = 0;
-    while (count < line.size() && line[line.size() - 1 - count] == '\\') ++count;
-    return count % 2 == 1;
-  }
-
   absl::string_view rest_;
   int number_ = 0;
 };
@@ -96,15 +101,12 @@ ParsedProperties ParseProperties(absl::string_view text) {
         {0, absl::StrCat("the file has ", text.size(), " bytes: at most ", kTextBytesMax, " are allowed")});
     return parsed;
   }
-  if (const size_t zero = text.find('\0'); zero != absl::string_view::npos) {
-    parsed.problems.push_back({0, absl::StrCat("byte ", zero, " is zero: this is no text file")});
-    return parsed;
-  }
-  absl::ConsumePrefix(&text, kByteOrderMark);
-  const std::string from_latin1 = IsUtf8(text) ? std::string() : Utf8FromLatin1(text);
-  LineReader reader(from_latin1.empty() ? text : absl::string_view(from_latin1));
+  // An application may have read the file itself.
+  LineReader reader(absl::StripPrefix(text, kByteOrderMark));
   while (std::optional<LogicalLine> line = reader.Next()) {
     const absl::string_view whole = line->text;
+    if (!IsFileText(whole))
+      return {.properties = {}, .problems = {{line->number, absl::StrCat("this line ", kNotFileText)}}};
     const size_t key_end = KeyEnd(whole);
     absl::string_view value = whole.substr(key_end);
     while (!value.empty() && IsBlank(value[0])) value.remove_prefix(1);
@@ -113,6 +115,7 @@ ParsedProperties ParseProperties(absl::string_view text) {
 
     Property property;
     property.line = line->number;
+    property.trailing_blanks = CountTrailingBlanks(value);
     if (!UnescapeJava(whole.substr(0, key_end), &property.key) || !UnescapeJava(value, &property.value)) {
       parsed.problems.push_back({line->number, "\\u must be followed by four hexadecimal digits"});
       continue;
@@ -127,3 +130,22 @@ ParsedProperties ParseProperties(absl::string_view text) {
 }
 
 }  // namespace quorate::config
+
+namespace quorate {
+
+absl::StatusOr<std::vector<PropertyLine>> ParsePropertyLines(absl::string_view text, absl::string_view file) {
+  config::ParsedProperties parsed = config::ParseProperties(text);
+  if (!parsed.problems.empty()) {
+    const auto& [line, message] = parsed.problems.front();
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat(file, line == 0 ? "" : absl::StrCat(", line ", line), ": ", message));
+  }
+  std::vector<PropertyLine> lines;
+  for (config::Property& property : parsed.properties) {
+    property.value.resize(property.value.size() - property.trailing_blanks);
+    lines.push_back({std::move(property.key), std::move(property.value), property.line});
+  }
+  return lines;
+}
+
+}  // namespace quorate

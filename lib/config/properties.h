@@ -6,12 +6,13 @@
 //
 // The rules are those of java.util.Properties.load, except that malformed \u escapes and lines without
 // a key are reported with their line instead of thrown or taken as an empty key. And Java takes every file for Latin-1;
-// here that is only what can't be UTF-8, so that names come out as they were typed either way.
+// here keys and values are UTF-8. If one isn't, that is the only problem, and there are no properties.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_CONFIG_PROPERTIES_H_
 #define QUORATE_CONFIG_PROPERTIES_H_
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -22,7 +23,8 @@ namespace quorate::config {
 struct Property {
   std::string key;
   std::string value;
-  int line = 0;  // of its first line, from 1; 0: not from a file
+  int line = 0;                // of its first line, from 1; 0: not from a file
+  size_t trailing_blanks = 0;  // how many blanks at the end of `value` weren't escaped
 };
 
 struct PropertyProblem {

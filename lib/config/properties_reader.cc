@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/utf8.h"
 #include "config/kafka_keys.h"
 #include "config/key_spelling.h"
 #include "config/options_check.h"
@@ -53,21 +54,13 @@ void RespellListenerKeys(std::map<std::string, Property>* properties) {
 
 std::string Shown(absl::string_view value) {
   constexpr size_t kBytesMax = 200;
-  std::string out;
-  for (const char c : value.substr(0, kBytesMax)) {
-    if (absl::ascii_iscntrl(static_cast<unsigned char>(c))) {
-      absl::StrAppend(&out, "\\x", absl::Hex(static_cast<unsigned char>(c), absl::kZeroPad2));
-    } else {
-      out.push_back(c);
-    }
-  }
-  if (value.size() > kBytesMax) absl::StrAppend(&out, "…");
-  return out;
+  return absl::StrCat(ReadableText(value.substr(0, kBytesMax)), value.size() > kBytesMax ? "…" : "");
 }
 
-void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<std::string, std::string>>& overrides) {
+bool PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<std::string, std::string>>& overrides) {
   ParsedProperties parsed = ParseProperties(text);
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
+  if (parsed.properties.empty() && !parsed.problems.empty()) return false;
   const auto hides_restriction = [this](const Property& property) {
     const std::string meant = HiddenRestriction(property.key, property.value);
     if (meant.empty()) return false;
@@ -105,6 +98,7 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   }
   RespellListenerKeys(&properties_);
   ResolveProviders();
+  return true;
 }
 
 void PropertiesReader::ResolveProviders() {

@@ -34,8 +34,9 @@ class PropertiesReader {
   PropertiesReader(std::string file_name, std::vector<std::string>* warnings)
       : file_name_(std::move(file_name)), warnings_(warnings) {}
 
-  // Parses `text`, applies `overrides`, and resolves the references to config providers.
-  void Load(absl::string_view text, const std::vector<std::pair<std::string, std::string>>& overrides);
+  // Parses `text`, applies `overrides`, and resolves the references to config providers. Returns false if `text`
+  // is no properties file at all, so that every required key would seem to be missing.
+  bool Load(absl::string_view text, const std::vector<std::pair<std::string, std::string>>& overrides);
 
   [[nodiscard]] bool Has(const std::string& key) const { return properties_.count(key) > 0; }
   // Returns null if the key isn't set.

@@ -20,11 +20,11 @@
 #include "quorate/file_system.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorate/text.h"
 
 namespace quorate::config {
 namespace {
 
-constexpr size_t kSecretFileBytesMax = 1u << 20;
 constexpr absl::string_view kProviderPackage = "org.apache.kafka.common.config.provider.";
 
 absl::Status ProviderError(absl::string_view why) {
@@ -63,7 +63,9 @@ class Provider {
     if (name == "FileConfigProvider") return FromProperties(path, key);
     if (absl::StrContains(key, '/'))
       return ProviderError(absl::StrCat("refers to a file that isn't directly in ", path));
-    return Read(absl::StrCat(path, "/", key));
+    absl::StatusOr<std::string> value = Read(absl::StrCat(path, "/", key));
+    if (!value.ok() || IsFileText(*value)) return value;
+    return ProviderError(absl::StrCat("refers to ", path, "/", key, ", whose ", DescribeEncodingProblem(*value)));
   }
 
  private:
@@ -102,15 +104,21 @@ class Provider {
   }
 
   static absl::StatusOr<std::string> Read(const std::string& path) {
-    absl::StatusOr<std::string> text = ReadSecretFile(path);
-    if (!text.ok()) return ProviderError(absl::StrCat("refers to ", text.status().message()));
+    absl::StatusOr<std::string> text = ReadTextFile(PosixFileSystem(), path);
+    if (!text.ok())
+      return ProviderError(absl::StrCat("refers to a file that can't be read: ", text.status().message()));
     return text;
   }
 
   static absl::StatusOr<std::string> FromProperties(const std::string& path, const std::string& key) {
     const absl::StatusOr<std::string> text = Read(path);
     if (!text.ok()) return text.status();
-    const std::vector<Property> all = ParseProperties(*text).properties;
+    const ParsedProperties parsed = ParseProperties(*text);
+    const std::vector<Property>& all = parsed.properties;
+    if (all.empty() && !parsed.problems.empty()) {
+      const PropertyProblem& problem = parsed.problems.front();
+      return ProviderError(absl::StrCat("refers to ", path, ", line ", problem.line, ": ", problem.message));
+    }
     const auto last = std::find_if(all.rbegin(), all.rend(), [&](const Property& each) { return each.key == key; });
     if (last == all.rend()) return ProviderError(absl::StrCat("refers to the key ", key, ", which ", path, " lacks"));
     return last->value;
@@ -157,7 +165,7 @@ absl::StatusOr<std::string> ResolveReferences(const std::map<std::string, std::s
       const absl::StatusOr<std::string> value = Provider(properties, alias).Get(reference);
       if (!value.ok()) return value.status();
       absl::StrAppend(&resolved, rest.substr(0, begin), *value);
-      if (resolved.size() > 4 * kSecretFileBytesMax)
+      if (resolved.size() > 4 * kTextFileBytesMax)
         return ProviderError("is too long once its ${...} references are expanded");
     } else if (!reference.empty() && IsSecretKey(key) && (alias == "file" || alias == "env" || alias == "dir")) {
       return ProviderError(absl::StrCat("refers to the provider '", alias, "', which config.providers doesn't list"));
@@ -167,21 +175,6 @@ absl::StatusOr<std::string> ResolveReferences(const std::map<std::string, std::s
     rest.remove_prefix(end + 1);
   }
   return absl::StrCat(resolved, rest);
-}
-
-absl::StatusOr<std::string> ReadSecretFile(const std::string& path) {
-  const auto failed = [&](absl::string_view why) {
-    return ProviderError(absl::StrCat(path, ", which can't be read: ", why));
-  };
-  if (PosixFileSystem()->IsDirectory(path).value_or(false)) return failed("it is no regular file");
-  const absl::StatusOr<std::unique_ptr<File>> file = PosixFileSystem()->Open(path, OpenMode::kRead);
-  if (!file.ok()) return failed(file.status().message());
-  std::string text;
-  if (const absl::Status read = (*file)->ReadAt(0, kSecretFileBytesMax + 1, &text); !read.ok()) {
-    return failed(read.message());
-  }
-  if (text.size() > kSecretFileBytesMax) return failed("it is larger than 1 MiB");
-  return text;
 }
 
 }  // namespace quorate::config

@@ -29,9 +29,6 @@ namespace quorate::config {
 absl::StatusOr<std::string> ResolveReferences(const std::map<std::string, std::string>& properties,
                                               const std::string& key);
 
-// Reads a regular file of at most 1 MiB.
-absl::StatusOr<std::string> ReadSecretFile(const std::string& path);
-
 }  // namespace quorate::config
 
 #endif  // QUORATE_CONFIG_PROVIDERS_H_

@@ -16,6 +16,7 @@
 #include "config/security_keys.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorate/text.h"
 #include "security/jaas.h"
 #include "security/sasl.h"
 
@@ -133,16 +134,16 @@ absl::StatusOr<security::JaasSections> ReadJaasFile(bool* is_missing = nullptr) 
   }
   if (path.empty()) return security::JaasSections();
   if (is_missing != nullptr) *is_missing = !PosixFileSystem()->Exists(path).value_or(true);
-  const absl::StatusOr<std::string> text = ReadSecretFile(path);
+  const absl::StatusOr<std::string> text = ReadTextFile(PosixFileSystem(), path);
   absl::StatusOr<security::JaasSections> sections = text.ok() ? security::ParseJaasFile(*text) : text.status();
   if (sections.ok()) {
     absl::Status expanded = ExpandJavaProperties(properties, &*sections);
     if (expanded.ok()) return sections;
     sections = std::move(expanded);
   }
-  return MakeError(
-      Reason::kInvalidArgument, Outcome::kNotApplied,
-      absl::StrCat("KAFKA_OPTS names the JAAS file ", text.ok() ? path + ": " : "", sections.status().message()));
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                   absl::StrCat("KAFKA_OPTS names the JAAS file ", path,
+                                text.ok() ? ": " : ", which can't be read: ", sections.status().message()));
 }
 
 class SaslReader {

@@ -347,7 +347,7 @@ absl::StatusOr<NodeOptions> ParseServerProperties(absl::string_view text, const 
                                                   const std::vector<std::pair<std::string, std::string>>& overrides,
                                                   std::vector<std::string>* warnings) {
   config::PropertiesReader reader(file_name, warnings);
-  reader.Load(text, overrides);
+  if (!reader.Load(text, overrides)) return reader.Verdict();
   if (reader.Has("zookeeper.connect") && !reader.Has("process.roles")) {
     return config::RefuseZooKeeperFile(reader, file_name);
   }

@@ -30,6 +30,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/recent_problems.h"
 #include "base/threads.h"
+#include "base/utf8.h"
 #include "net/descriptor_budget.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
@@ -370,7 +371,7 @@ bool AcceptLoop::FailHandshake(Pending* pending, const absl::Status& why) {
   const size_t quote = text.find(" '");
   Log(quote == absl::string_view::npos ? std::string(text)
                                        : absl::StrCat(text.substr(0, quote), text.substr(text.rfind('\''))),
-      absl::StrCat("event=tls_handshake_failed port=", port_, " peer=", pending->peer, " error=\"", text, "\""));
+      absl::StrCat("event=tls_handshake_failed port=", port_, " peer=", pending->peer, " error=", QuotedText(text)));
   return BeginDraining(pending);
 }
 

@@ -22,6 +22,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
+#include "base/utf8.h"
 #include "net/certificate_facts.h"
 #include "net/jks.h"
 #include "net/openssl.h"
@@ -54,7 +55,7 @@ absl::Status BadStore(absl::string_view problem) { return absl::InvalidArgumentE
 // must not show that text.
 std::string ShownPath(absl::string_view path) {
   if (absl::StrContains(path, kPemDashes)) return "(PEM text where a file's name belongs)";
-  return absl::Utf8SafeCHexEscape(path);
+  return ReadableText(path);
 }
 
 absl::Status About(absl::string_view what, const absl::Status& status) {
@@ -321,13 +322,10 @@ absl::Status ReadStore(absl::string_view bytes, const StoreRequest& request, Sto
   if (AddDerCertificate(bytes, &contents->certificates).ok()) return absl::OkStatus();
   if (absl::StartsWith(bytes, "\xce\xce\xce\xce"))
     return BadStore("is a JCEKS file: convert it to PKCS12 with keytool");
-  if (absl::StartsWith(bytes, "\xff\xfe") || absl::StartsWith(bytes, "\xfe\xff")) {
-    return BadStore("is in UTF-16: save it as ASCII");
-  }
   // A PEM file and a JKS file begin with these prefixes when they are base64-encoded, as in a Kubernetes secret.
   if (absl::StartsWith(bytes, "LS0tLS") || absl::StartsWith(bytes, "/u3+7Q"))
     return BadStore("is still base64-encoded: decode it first");
-  return BadStore("is neither PEM, PKCS12 nor JKS, or is truncated");
+  return BadStore("is neither PEM, PKCS12 nor JKS, or is truncated; a PEM file must be saved as UTF-8");
 }
 
 absl::Status ReadFileStore(absl::string_view role, const std::string& path, const StoreRequest& request,

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <future>
 #include <memory>
-#include <thread>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -59,7 +58,7 @@ template <typename Result>
 Result LookUpWithin(absl::Duration timeout, Result (*look_up)(const std::string&), const std::string& host) {
   const auto promise = std::make_shared<std::promise<Result>>();
   std::future<Result> result = promise->get_future();
-  absl::StatusOr<std::thread> thread =
+  absl::StatusOr<Thread> thread =
       TryStartThread("quorate-names", [promise, look_up, host] { promise->set_value(look_up(host)); });
   if (!thread.ok()) return Result();
   thread->detach();

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <clocale>
 #include <cwctype>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -15,6 +16,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "base/java_regex.h"
+#include "base/utf8.h"
 #include "net/openssl.h"
 
 namespace quorate::net {
@@ -145,21 +147,15 @@ std::string ChangeCase(absl::string_view text, bool to_upper) {
   static const locale_t unicode = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
   std::string result;
   while (!text.empty()) {
-    unsigned long point = 0;  // NOLINT(google-runtime-int): OpenSSL's type
-    const int size = UTF8_getc(BytesOf(text), static_cast<int>(text.size()), &point);
-    unsigned char changed[8];
-    int changed_size = 0;
-    if (size > 1 && unicode != nullptr) {
-      const auto wide = static_cast<wint_t>(point);
-      changed_size =
-          UTF8_putc(changed, sizeof(changed), to_upper ? towupper_l(wide, unicode) : towlower_l(wide, unicode));
-    }
-    if (changed_size > 0) {
-      result.append(changed, changed + changed_size);
-      text.remove_prefix(static_cast<size_t>(size));
+    const absl::string_view before = text;
+    const std::optional<char32_t> character = TakeUtf8Character(&text);
+    if (!character.has_value() || *character < 0x80) {
+      result += to_upper ? absl::ascii_toupper(before.front()) : absl::ascii_tolower(before.front());
+    } else if (unicode == nullptr) {
+      AppendUtf8(*character, &result);
     } else {
-      result += to_upper ? absl::ascii_toupper(text.front()) : absl::ascii_tolower(text.front());
-      text.remove_prefix(1);
+      const auto wide = static_cast<wint_t>(*character);
+      AppendUtf8(static_cast<char32_t>(to_upper ? towupper_l(wide, unicode) : towlower_l(wide, unicode)), &result);
     }
   }
   return result;
@@ -183,9 +179,7 @@ std::string SubjectOf(const x509_st* certificate) {
   return absl::StrJoin(parts.rbegin(), parts.rend(), ",");
 }
 
-std::string ShownSubject(absl::string_view subject) {
-  return absl::Utf8SafeCHexEscape(subject.substr(0, kShownSubjectBytesMax));
-}
+std::string ShownSubject(absl::string_view subject) { return ReadableText(subject.substr(0, kShownSubjectBytesMax)); }
 
 struct PrincipalMapper::Rule {
   // Consumes one rule.

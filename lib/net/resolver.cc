@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <map>
 #include <mutex>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -105,7 +104,7 @@ Names::Addresses Names::Resolve(const void* caller, const std::string& host, Don
       std::move(done)(Unresolved(host, "too many other names are being looked up"));
       return entry.Ordered();
     }
-    absl::StatusOr<std::thread> thread =
+    absl::StatusOr<Thread> thread =
         TryStartThread("quorate-names", [state = state_, host] { state->Complete(host, state->look_up(host)); });
     if (!thread.ok()) {
       std::move(done)(Unresolved(host, thread.status().message()));

@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "base/platform.h"
+#include "base/utf8.h"
 #include "net/certificate_facts.h"
 #include "net/key_store.h"
 #include "net/monotonic.h"
@@ -490,8 +491,8 @@ absl::Status TlsContext::ReloadLocked(const TlsOptions& options) {
   if (!log_sink_->Enabled(LogLevel::kInfo)) return absl::OkStatus();
   std::string line = "event=tls_reloaded";
   if (const X509* const certificate = ServerCertificateOf((*loaded)->own)) {
-    absl::StrAppend(&line, " subject=\"", ShownSubject(SubjectOf(certificate)),
-                    "\" expires=", DayOf((*loaded)->expiries.front().not_after));
+    absl::StrAppend(&line, " subject=", QuotedText(ShownSubject(SubjectOf(certificate))),
+                    " expires=", DayOf((*loaded)->expiries.front().not_after));
   }
   log_sink_->Write(LogLevel::kInfo, "net", line);
   return absl::OkStatus();
@@ -524,7 +525,7 @@ void TlsContext::ReloadIfChanged() {
       }
       if (std::exchange(last_problem_, problem) != problem && log_sink_->Enabled(LogLevel::kWarning)) {
         log_sink_->Write(LogLevel::kWarning, "net",
-                         absl::StrCat("event=tls_reload_failed kept=previous error=\"", problem, "\""));
+                         absl::StrCat("event=tls_reload_failed kept=previous error=", QuotedText(problem)));
       }
     }
   }

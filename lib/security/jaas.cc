@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/utf8.h"
 #include "quorate/status.h"
 
 namespace quorate::security {
@@ -16,7 +17,7 @@ namespace {
 // Splits the text into tokens as Java's StreamTokenizer does, except that a word may begin with a digit.
 class JaasParser {
  public:
-  explicit JaasParser(absl::string_view text) : text_(absl::StripPrefix(text, "\xEF\xBB\xBF")), rest_(text_) {
+  explicit JaasParser(absl::string_view text) : text_(absl::StripPrefix(text, kByteOrderMark)), rest_(text_) {
     Advance();
   }
 
@@ -46,7 +47,7 @@ class JaasParser {
   }
 
  private:
-  enum class Kind : uint8_t { kText, kSign, kEnd, kUnclosed };
+  enum class Kind : uint8_t { kText, kSign, kEnd, kUnclosed, kNotUtf8 };
 
   absl::StatusOr<LoginModule> Module() {
     LoginModule module;
@@ -82,11 +83,12 @@ class JaasParser {
   [[nodiscard]] absl::Status Expected(absl::string_view what) const {
     const absl::string_view before = text_.substr(0, token_at_);
     const size_t line_at = before.rfind('\n') + 1;  // npos + 1 is 0
-    return MakeError(
-        Reason::kInvalidArgument, Outcome::kNotApplied,
-        absl::StrCat(kind_ == Kind::kUnclosed ? "a quote or a comment isn't closed" : "expected ",
-                     kind_ == Kind::kUnclosed ? "" : what, " (line ",
-                     1 + std::count(before.begin(), before.end(), '\n'), ", column ", 1 + token_at_ - line_at, ")"));
+    std::string problem = absl::StrCat("expected ", what);
+    if (kind_ == Kind::kUnclosed) problem = "a quote or a comment isn't closed";
+    if (kind_ == Kind::kNotUtf8) problem = absl::StrCat("a name or value ", kNotFileText);
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat(problem, " (line ", 1 + std::count(before.begin(), before.end(), '\n'), ", column ",
+                                  1 + token_at_ - line_at, ")"));
   }
 
   static bool IsWordByte(unsigned char c) {
@@ -109,6 +111,9 @@ class JaasParser {
     } else {
       kind_ = Kind::kSign;
       token_ += TakeByte();
+    }
+    if (is_closed && !IsFileText(text_.substr(token_at_, text_.size() - rest_.size() - token_at_))) {
+      kind_ = Kind::kNotUtf8;
     }
   }
 
@@ -157,8 +162,7 @@ class JaasParser {
     for (int digits = rest_.front() <= '3' ? 3 : 2; digits > 0 && is_octal(); --digits) {
       code = code * 8 + (TakeByte() - '0');
     }
-    if (code >= 0x80) token_ += static_cast<char>(0xC0 | code >> 6);  // UTF-8 needs two bytes for codes >= 0x80
-    token_ += static_cast<char>(code >= 0x80 ? 0x80 | (code & 0x3F) : code);
+    AppendUtf8(static_cast<char32_t>(code), &token_);
   }
 
   char TakeByte() {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/utf8.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
@@ -38,7 +38,7 @@ absl::Status CheckGroup(absl::string_view group) {
   return MakeError(
       Reason::kInvalidArgument, Outcome::kNotApplied,
       absl::StrCat("a group is named by at most ", kGroupNameBytesMax, " letters, digits, '_' and '-', not '",
-                   absl::CHexEscape(group.substr(0, kGroupNameBytesMax)), "'"));
+                   ReadableText(group.substr(0, kGroupNameBytesMax)), "'"));
 }
 
 std::shared_ptr<ProposalLink> ProposalLink::Open(transport::ByteStreamClient* client, const Endpoint& to,

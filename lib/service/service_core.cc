@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/caught.h"
 #include "base/succession.h"
+#include "base/utf8.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -167,7 +167,7 @@ absl::Status ServiceCore::Authorize(ProposalAccess::Operation operation, absl::s
                                                             : "forward proposals";
   constexpr size_t kPrincipalShownMax = 256;
   return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed,
-                        absl::StrCat(absl::CHexEscape(principal.substr(0, kPrincipalShownMax)), " may not ", verb));
+                        absl::StrCat(ReadableText(principal.substr(0, kPrincipalShownMax)), " may not ", verb));
 }
 
 absl::Status ServiceCore::AuthorizeAnyCall(absl::string_view caller) {

@@ -9,11 +9,11 @@
 #include <mutex>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/memory_budget.h"
 #include "base/threads.h"
+#include "base/utf8.h"
 #include "net/descriptor_budget.h"
 #include "net/monotonic.h"
 #include "quorate/limits.h"
@@ -135,7 +135,7 @@ void GrpcListenerImpl::HandOver(net::AcceptedConnection connection) {
     if (!options_.log_sink->Enabled(LogLevel::kWarning) || !throttle_.Allow("start", net::MonotonicNow())) return;
     return options_.log_sink->Write(LogLevel::kWarning, "net",
                                     absl::StrCat("event=connection_refused peer=", connection.peer,
-                                                 " reason=grpc_cannot_start error=\"", started.message(), "\""));
+                                                 " reason=grpc_cannot_start error=", QuotedText(started.message())));
   }
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;
   if (!relays_all_ && connection.overflow == nullptr) {
@@ -213,7 +213,7 @@ grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCal
   constexpr size_t kShownBytesMax = 200;
   return new RefusedCall(
       context, absl::UnimplementedError(absl::StrCat("this port doesn't serve ",
-                                                     absl::CHexEscape(context->method().substr(0, kShownBytesMax)))));
+                                                     ReadableText(context->method().substr(0, kShownBytesMax)))));
 }
 
 }  // namespace transport

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "base/platform.h"
+#include "base/utf8.h"
 #include "net/connection_registry.h"
 #include "net/monotonic.h"
 #include "net/relay.h"
@@ -144,7 +145,7 @@ void GrpcRelays::Log(absl::string_view reason, const std::string& peer, const ab
   if (!log_sink_->Enabled(LogLevel::kWarning) || !throttle_.Allow(std::string(reason), net::MonotonicNow())) return;
   log_sink_->Write(
       LogLevel::kWarning, "net",
-      absl::StrCat("event=connection_refused peer=", peer, " reason=", reason, " error=\"", why.message(), "\""));
+      absl::StrCat("event=connection_refused peer=", peer, " reason=", reason, " error=", QuotedText(why.message())));
 }
 
 // ---- Tunnel ---------------------------------------------------------------------------------------------------------

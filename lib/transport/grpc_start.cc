@@ -50,7 +50,7 @@ std::string TryDescriptors(size_t count) {
 }
 
 std::string TryThreads(size_t count) {
-  std::vector<std::thread> taken;
+  std::vector<Thread> taken;
   std::string error;
   std::mutex hold;
   {
@@ -64,7 +64,7 @@ std::string TryThreads(size_t count) {
       }
     }
   }
-  for (std::thread& thread : taken) thread.join();
+  for (Thread& thread : taken) thread.join();
   return error;
 }
 

@@ -13,9 +13,9 @@
 
 #include <algorithm>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
+#include "base/utf8.h"
 #include "base/voter_check.h"
 #include "net/monotonic.h"
 #include "quorate/status.h"
@@ -354,7 +354,7 @@ void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::S
       was_up || is_refusal ? LogLevel::kWarning : LogLevel::kInfo,
       absl::StrCat("out ", peer.value(), " ", was_up, is_refusal),
       absl::StrCat("event=", was_up ? "peer_disconnected" : "peer_unreachable", " peer=", ShownPeer(peer),
-                   " address=", endpoint.Address(), " reason=\"", absl::CHexEscape(why.message()), "\""));
+                   " address=", endpoint.Address(), " reason=", QuotedText(why.message())));
 }
 
 // ---- Stream callbacks ------------------------------------------------------------------------------

@@ -3,10 +3,10 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/caught.h"
 #include "base/null_argument.h"
+#include "base/utf8.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -149,8 +149,8 @@ absl::Status PeerHub::Authorize(const PeerIntroduction& peer) {
       Caught([&] { return context_.options.authorize_peer(peer); },
              [](const std::exception* /*thrown*/) { return absl::InternalError("authorize_peer threw an exception"); });
   if (verdict.ok()) return verdict;
-  const std::string refusal = absl::StrCat(absl::CHexEscape(peer.principal), " may not be a peer");
-  NoteRefusal(peer, peer.principal, absl::StrCat(refusal, ": ", absl::CHexEscape(verdict.message())));
+  const std::string refusal = absl::StrCat(ReadableText(peer.principal), " may not be a peer");
+  NoteRefusal(peer, peer.principal, absl::StrCat(refusal, ": ", ReadableText(verdict.message())));
   // The cause stays in this node's log: the response is the same for every quorum behind the port.
   return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed, refusal);
 }
@@ -159,7 +159,7 @@ void PeerHub::NoteRefusal(const PeerIntroduction& peer, absl::string_view key, a
   context_.refused_hellos.fetch_add(1, std::memory_order_relaxed);
   context_.LogThrottled(LogLevel::kWarning, absl::StrCat("in ", key),
                         absl::StrCat("event=peer_refused peer=", peer.peer.id.value(), " address=", peer.address,
-                                     " reason=\"", why, "\""));
+                                     " reason=", QuotedText(why)));
 }
 
 absl::Status PeerHub::OnInboundHello(const Hello& hello, const PeerIntroduction& peer, bool refuses_anonymous) {

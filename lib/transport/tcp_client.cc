@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/utf8.h"
 #include "net/monotonic.h"
 #include "quorate/status.h"
 #include "security/oauth_bearer.h"
@@ -142,7 +142,7 @@ bool TcpClient::OnAccept(absl::string_view body) {
 void TcpClient::OnRefusal(const absl::Status& why) {
   if (!opening_) return Fail(Cause::kRefused, why);
   const bool is_passing = ReasonOf(why) == Reason::kShuttingDown;
-  Fail(is_passing ? Cause::kBroken : Cause::kRejected, absl::CHexEscape(why.message()));
+  Fail(is_passing ? Cause::kBroken : Cause::kRejected, ReadableText(why.message()));
 }
 
 // ---- Frames ----------------------------------------------------------------------------------------

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/recent_problems.h"
+#include "base/utf8.h"
 #include "net/frame_stream.h"
 #include "net/monotonic.h"
 #include "net/sniffer.h"
@@ -44,7 +44,7 @@ absl::Status PortIsStopping() {
 absl::Status NotServed(absl::string_view method) {
   constexpr size_t kShownBytesMax = 200;
   return absl::UnimplementedError(
-      absl::StrCat("this port doesn't serve ", absl::CHexEscape(method.substr(0, kShownBytesMax))));
+      absl::StrCat("this port doesn't serve ", ReadableText(method.substr(0, kShownBytesMax))));
 }
 
 // A client that heard nothing would take this port for one without the protocol. A new socket has room for the frame.
@@ -487,7 +487,7 @@ void TcpServer::Remove(const Session* session) {
 void TcpServer::Log(const std::string& kind, absl::string_view address, absl::string_view reason) {
   if (!log_sink_->Enabled(LogLevel::kWarning) || !throttle_.Allow(kind, net::MonotonicNow())) return;
   log_sink_->Write(LogLevel::kWarning, "transport",
-                   absl::StrCat("event=", kind, " peer=", address, " reason=\"", absl::CHexEscape(reason), "\""));
+                   absl::StrCat("event=", kind, " peer=", address, " reason=", QuotedText(reason)));
 }
 
 // ---- Served calls ---------------------------------------------------------------------------------------------------

@@ -7,7 +7,8 @@ namespace {
 
 constexpr uint32_t kReplacement = 0xfffd;  // Java's substitute for invalid UTF-8
 
-// Removes one UTF-8 character from the front of `text`, and returns its code point.
+// Removes one UTF-8 character from the front of `text`, and returns its code point. Unlike TakeUtf8Character, it
+// accepts surrogates and overlong forms. A stricter decoder would move such a group away from its stored offsets.
 uint32_t NextCharacter(absl::string_view* text) {
   const auto byte = [text](size_t i) { return static_cast<uint8_t>((*text)[i]); };
   const uint8_t first = byte(0);

@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/utf8.h"
 #include "wire/codec.h"
 
 namespace quorate::wire {
@@ -26,7 +27,7 @@ std::string Quoted(absl::string_view text) {
     }
   }
   quoted += '"';
-  return quoted;
+  return ReadableJson(quoted);
 }
 
 std::string QuotedBytes(absl::string_view bytes) {

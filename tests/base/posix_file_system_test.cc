@@ -300,7 +300,7 @@ TEST_CASE("the library's threads wait for a descriptor, also if the reserve is o
   const struct rlimit none = {0, old_limit.rlim_max};
   std::promise<absl::Status> at_once, patiently;
   REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
-  std::thread thread = StartThread("test", [&] {
+  Thread thread = StartThread("test", [&] {
     {
       const NoDescriptorWait fails_at_once;
       at_once.set_value(files.List(scratch.path()).status());

@@ -110,7 +110,7 @@ TEST_CASE("--from-file reads the output of --export, even after a spreadsheet ha
   CHECK(ParseOffsetFile(OffsetsAsCsv(two, true), "f", "g2")->at("g2").size() == 2);
   const GroupOffsets one = {{"g", {{{"a", 0}, 7}}}};
   CHECK(OffsetsAsCsv(one, false) == "a,0,7\n");
-  CHECK(*ParseOffsetFile("\xef\xbb\xbf\"a\";0;7\r\n\r\n", "f", "g") == one);
+  CHECK(*ParseOffsetFile("\"a\";0;7\r\n\r\n", "f", "g") == one);
   CHECK_THAT(std::string(ParseOffsetFile("a,0,7\na,x,7\n", "f", "g").status().message()),
              Contains("f, line 2: 'a,x,7'"));
   CHECK_FALSE(ParseOffsetFile("a,0,7\n", "f", std::nullopt).ok());
@@ -155,6 +155,22 @@ TEST_CASE("An offsets file may have a header and tabs, but must not list a parti
   CHECK_THAT(error("a,0,9223372036854775808\n"), Contains("line 1"));
   const GroupOffsets odd = {{" x\n\"y\"\t", {{{"a", 0}, 7}}}};
   CHECK(ParseOffsetFile(OffsetsAsCsv(odd, true), "f", {}).value_or(GroupOffsets()) == odd);
+}
+
+TEST_CASE("An exported name stays text in a spreadsheet and on a terminal, and reads back", "[cli]") {
+  const auto csv = [](const std::string& group, const std::string& topic = "a") {
+    const GroupOffsets offsets = {{group, {{{topic, 0}, 7}}}};
+    std::string text = OffsetsAsCsv(offsets, true);
+    CHECK(ParseOffsetFile(text, "f", {}).value_or(GroupOffsets()) == offsets);
+    return text;
+  };
+  CHECK(csv("=1+1", "-a") == "'=1+1,'-a,0,7\n");
+  CHECK(csv("@a,b") == "\"'@a,b\",a,0,7\n");
+  CHECK(csv("byte\2331m\t") == "'byte\\2331m\\t,a,0,7\n");
+  CHECK(csv("'tis Z\xc3\xbcrich") == "'tis Z\xc3\xbcrich,a,0,7\n");
+  for (const char* const name : {"'=1+1", "''+", " =1", "'a\\tb", "'\\075", "a\\tb", "'", "=\"'\\"}) csv(name);
+  CHECK(ParseOffsetFile("a,0,7\nZ\xfcrich,a,0,7\n", "f", "g").status().message() ==
+        "f, line 2 isn't UTF-8 text: save the file as UTF-8");
 }
 
 TEST_CASE("consumer-groups --list escapes Unicode bidirectional control characters", "[cli]") {

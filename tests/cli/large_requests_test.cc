@@ -76,7 +76,7 @@ TEST_CASE("A file of partitions may be larger than a properties file", "[cli]") 
   const RealCluster cluster({.nodes = 1});
   cluster.Output("topics --create --topic t");
   const TempDir dir;
-  const std::string padding(kFileBytesMax, ' ');
+  const std::string padding(kTextFileBytesMax, ' ');
   const std::string csv = dir.Write("offsets.csv", padding + "g,t,0,0\n");
   const std::string json = dir.Write(
       "partitions.json", padding + R"({"partitions": [{"topic": "t", "partition": 0, "offset": 0, "replicas": [1]}]})");

@@ -184,7 +184,7 @@ TEST_CASE("An address that can't be one is refused before anything is sent", "[c
 TEST_CASE("What was typed is text in an error, and no command to the terminal", "[cli]") {
   FakeCluster cluster;
   const CommandResult result = Run(&cluster, {"quorate", "topics", "--list", "\x1b[31mred\n\xc2\x9b"});
-  CHECK_THAT(result.err, Contains("'\\x1b[31mred\\n\\x9b' is one word too many"));
+  CHECK_THAT(result.err, Contains("'\\x1b[31mred\\n\\u009b' is one word too many"));
   CHECK_THAT(Run(&cluster, {"quorate", "topics", "--list", "gr\xc3\xbc\xc3\x9f"}).err,
              Contains("'gr\xc3\xbc\xc3\x9f'"));
 }
@@ -206,7 +206,8 @@ TEST_CASE("A list of problems has a line for each, and the user's line breaks ar
   const TempDir dir;
   const std::string file = dir.Write("a\n  b", "node.id=x\\n  forged\nprocess.roles=none\n");
   const std::string err = Run(&cluster, {"quorate", "storage", "info", "-c", file}).err;
-  CHECK_THAT(err, Contains(" problems:\n  ") && !Contains("\\n") && !Contains("\n  forged") && !Contains("\n  b"));
+  CHECK_THAT(err, Contains(" problems:\n  ") && Contains("node.id=x\\n  forged") && !Contains("\\n  /") &&
+                      !Contains("\n  forged") && !Contains("\n  b"));
 }
 
 TEST_CASE("A bootstrap server may begin with a listener's name", "[cli]") {

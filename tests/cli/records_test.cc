@@ -133,7 +133,7 @@ TEST_CASE("The Java client's properties have the same meaning in the console too
   CHECK(translated("value.serializer", "org.apache.kafka.common.serialization.StringSerializer").empty());
 
   const auto secured = [](const std::string& text) {
-    const auto settings = SecuritySettings(ParseClientProperties(text, "f"));
+    const auto settings = SecuritySettings(*ParseClientProperties(text, "f"));
     if (!settings.ok()) return std::string(settings.status().message());
     std::string all;
     for (const KafkaSetting& setting : *settings) all += setting.key + "=" + setting.value + ";";

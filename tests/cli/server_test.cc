@@ -110,6 +110,8 @@ TEST_CASE("A variable's value may come from a file, and its name may follow 'exp
   CHECK(properties["ssl.key.password"] == "hush ");
   CHECK(properties["ssl.truststore.location"] == "/own.jks");
   CHECK(properties["authorizer.class.name"] == "A");
+  environment = {{"KAFKA_CERTIFICATE_PASSWORD_FILE", dir.Write("latin", "Z\xfcrich")}};
+  CHECK_THAT(std::string(ReadFileVariables(PosixFileSystem(), &environment).message()), Contains("line 1 isn't UTF-8"));
   CHECK(properties["ssl.client.auth"] == "requested");
 
   environment = {{"KAFKA_CLIENT_PASSWORDS_FILE", dir / "none"}};

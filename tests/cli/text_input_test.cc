@@ -1,4 +1,5 @@
-// Tests the reading of real-world text input: byte order marks, UTF-16, Windows line endings, and chunks of any size.
+// Tests the reading of real-world text input: byte order marks, other encodings, Windows line endings, and chunks of
+// any size.
 #include "cli/common/text_input.h"
 
 #include <algorithm>
@@ -11,16 +12,6 @@
 
 namespace quorate::cli {
 namespace {
-
-std::string Utf16(const std::u16string& text, bool little) {
-  std::string bytes = little ? "\xff\xfe" : "\xfe\xff";
-  for (const char16_t unit : text) {
-    const char high = static_cast<char>(unit >> 8), low = static_cast<char>(unit & 0xff);
-    bytes += little ? low : high;
-    bytes += little ? high : low;
-  }
-  return bytes;
-}
 
 // Feeds `bytes` to a LineReader in chunks of `piece` bytes, and returns the lines that it reads.
 std::vector<std::string> Lines(const std::string& bytes, size_t piece) {
@@ -40,17 +31,15 @@ std::vector<std::string> Lines(const std::string& bytes, size_t piece) {
   }
 }
 
-TEST_CASE("A line reader returns the same lines for any encoding, line ending and read size", "[cli]") {
+TEST_CASE("A line reader returns the same lines for any line ending and read size, with or without a byte order mark",
+          "[cli]") {
   const std::vector<std::string> expected = {"eins", "", "gr\xc3\xbc\xc3\x9f\x65 \xf0\x9f\x98\x80", "last"};
-  const std::u16string wide = u"eins\r\n\r\ngr\u00fc\u00dfe \U0001F600\r\nlast";
   const std::string text = "eins\n\ngr\xc3\xbc\xc3\x9f\x65 \xf0\x9f\x98\x80\r\nlast";
   for (const size_t piece : {1, 2, 3, 7, 1000}) {
     CAPTURE(piece);
     CHECK(Lines(text, piece) == expected);
     CHECK(Lines(text + "\n", piece) == expected);
     CHECK(Lines("\xef\xbb\xbf" + text, piece) == expected);
-    CHECK(Lines(Utf16(wide, true), piece) == expected);
-    CHECK(Lines(Utf16(wide, false), piece) == expected);
   }
   CHECK(Lines("", 1).empty());
   CHECK(Lines("\n", 1) == std::vector<std::string>{""});
@@ -59,8 +48,9 @@ TEST_CASE("A line reader returns the same lines for any encoding, line ending an
 TEST_CASE("Bytes in an unknown encoding are left unchanged", "[cli]") {
   CHECK(Lines("gr\xfc\xdf\x65\n", 1) == std::vector<std::string>{"gr\xfc\xdf\x65"});
   CHECK(Lines(std::string("a\0b\rc\n", 6), 2) == std::vector<std::string>{std::string("a\0b\rc", 5)});
-  CHECK(DecodeText("\xef\xbb") == "\xef\xbb");              // a truncated byte order mark
-  CHECK(DecodeText("\xff\xfe\x3d\xd8") == "\xef\xbf\xbd");  // half of a UTF-16 surrogate pair
+  CHECK(Lines("\xef\xbb", 1) == std::vector<std::string>{"\xef\xbb"});  // a truncated byte order mark
+  CHECK(Lines(std::string("\xff\xfex\0", 4), 1) == std::vector<std::string>{std::string("\xff\xfex\0", 4)});
+  CHECK(Lines("\n\xef\xbb\xbfx", 1) == std::vector<std::string>{"", "\xef\xbb\xbfx"});
 }
 
 TEST_CASE("A line reader reports that no input is ready, and continues when input arrives", "[cli]") {
@@ -80,7 +70,7 @@ TEST_CASE("A line reader reports that no input is ready, and continues when inpu
 }
 
 TEST_CASE("A client's properties are read as Java reads them", "[cli]") {
-  const std::vector<ClientProperty> properties = ParseClientProperties(
+  const std::vector<ClientProperty> properties = *ParseClientProperties(
       "# a comment\r\n\r\nacks=all\r\n  linger.ms : 5  \r\nkey.separator=\\t\n! another\nempty\n"
       "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\\n"
       "    username=\"a=b\" \\\n    password=\"p\";\nlast=1",
@@ -99,8 +89,17 @@ TEST_CASE("A client's properties are read as Java reads them", "[cli]") {
   CHECK(at(5) == "last|1|f, line 11");
 }
 
+TEST_CASE("A client's file refuses what a node's file refuses, and shows no password", "[cli]") {
+  const auto refusal = [](const std::string& text) {
+    return std::string(ParseClientProperties(text, "f").status().message());
+  };
+  CHECK(refusal("# B\xfcro\nssl.key.password=Z\xfcrich\n") ==
+        "f, line 2: this line isn't UTF-8 text: save the file as UTF-8");
+  CHECK(refusal("ssl.key.password=a\\ub\n") == "f, line 1: \\u must be followed by four hexadecimal digits");
+}
+
 TEST_CASE("A client property's value may end with an escaped space", "[cli]") {
-  const auto value = [](const std::string& text) { return ParseClientProperties(text, "f").at(0).value; };
+  const auto value = [](const std::string& text) { return ParseClientProperties(text, "f")->at(0).value; };
   CHECK(value("key.separator=\\ \n") == " ");
   CHECK(value("key.separator=,\\   \r\n") == ", ");
   CHECK(value("key.separator=\\\\ \n") == "\\");

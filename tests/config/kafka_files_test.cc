@@ -99,7 +99,15 @@ TEST_CASE("A controller may bind a wildcard address without advertising an addre
   CHECK(ParseKafkaFile("no_host.properties").options.advertised_listeners[0] == Endpoint{"PLAINTEXT", "", 9092});
 }
 
-TEST_CASE("A properties file is UTF-8 or Latin-1, with or without a byte order mark") {
+TEST_CASE("A properties file is UTF-8, with or without a byte order mark, but a comment may hold any bytes") {
+  const auto refusal = [](const std::string& text) {
+    return std::string(ParseServerProperties(text, "f", {}, nullptr).status().message());
+  };
+  constexpr char kRemedy[] = ": this line isn't UTF-8 text: save the file as UTF-8";
+  CHECK(absl::StrContains(refusal("# B\xfcro\nbroker.rack=Z\xfcrich\n"), std::string("f:2") + kRemedy));
+  CHECK(absl::StrContains(refusal(std::string("\xff\xfex\0=\0y\0", 8)), std::string("f:1") + kRemedy));
+  CHECK(absl::StrContains(refusal(std::string("#\0\n\0x\0=\0y\0", 10)), std::string("f:2") + kRemedy));
+  CHECK_FALSE(absl::StrContains(refusal("node.id=\xfc"), "not set"));
   CHECK(ParseKafkaFile("latin1.properties").options.rack == "Z\xc3\xbcrich");
   CHECK(ParseKafkaFile("broker.properties", "broker.rack=\xe6\x9d\xb1\xe4\xba\xac\n").options.rack ==
         "\xe6\x9d\xb1\xe4\xba\xac");

@@ -211,9 +211,14 @@ TEST_CASE("Config providers supply secrets") {
   CHECK(password("<${f:" + file + ":key}>") == "<from-file>");
   CHECK(password("${d:" + (dir / "") + ":key}") == "from-directory");
   CHECK(password("${e:QUORATE_TEST_SECRET}") == "from-variable");
+  dir.Write("marked", "\xef\xbb\xbfhush");
+  CHECK(password("${d:" + (dir / "") + ":marked}") == "hush");
+  const std::string latin = dir.Write("latin", "# B\xfcro\nkey=Z\xfcrich\n");
+  CHECK(absl::StrContains(password("${f:" + latin + ":key}"), "line 2: this line isn't UTF-8"));
+  CHECK(absl::StrContains(password("${d:" + (dir / "") + ":latin}"), "line 1 isn't UTF-8"));
   CHECK(password("pa${ss}word") == "pa${ss}word");
   CHECK(absl::StrContains(password("${f:" + file + ":none}"), "lacks"));
-  CHECK(absl::StrContains(password("${f:" + (dir / "") + ":key}"), "no regular file"));
+  CHECK(absl::StrContains(password("${f:" + (dir / "") + ":key}"), "is a directory"));
   CHECK(absl::StrContains(password("${e:QUORATE_TEST_UNSET}"), "isn't set"));
   CHECK(absl::StrContains(password("${vault:a:b}"), "can't be loaded"));
   CHECK(absl::StrContains(password("${f:" + file + ":key}", "config.providers.f.param.allowed.paths=/opt"), "among"));

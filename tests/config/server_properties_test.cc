@@ -320,7 +320,7 @@ TEST_CASE("F-X08: a value can't forge lines in a message") {
   const Result result = Parse("node.id=1\\nFATAL everything is lost\n");
   REQUIRE_FALSE(result.options.ok());
   const std::string message(result.options.status().message());
-  CHECK(absl::StrContains(message, "1\\x0aFATAL"));
+  CHECK(absl::StrContains(message, "1\\nFATAL"));
   CHECK_FALSE(absl::StrContains(message, "\nFATAL"));
 }
 

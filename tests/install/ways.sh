@@ -107,7 +107,8 @@ tcp=True grpc=True
 use_conda() {
   local prefix=$top/conda
   [[ -d $prefix ]] || step "creating a conda environment" micromamba create -y -p "$prefix" -c conda-forge \
-    --override-channels gxx_linux-64 pkg-config libabseil libprotobuf libgrpc isa-l zlib snappy lz4-c zstd re2 openssl asio nlohmann_json libboost-headers jansson
+    --override-channels gxx_linux-64 pkg-config libabseil libprotobuf libgrpc isa-l zlib snappy lz4-c zstd re2 openssl asio nlohmann_json libboost-headers jansson \
+    utfcpp
   common+=(-DQUORATE_CJOSE=OFF) # conda-forge has no cjose
   # The conda environment isn't activated, so the linker and the loader need these flags to find conda's libraries.
   export LDFLAGS="-Wl,-rpath,$prefix/lib -Wl,-rpath-link,$prefix/lib"
@@ -130,7 +131,7 @@ use_aarch64() {
   fi
   export PKG_CONFIG_LIBDIR=$sysroot/usr/lib/aarch64-linux-gnu/pkgconfig PKG_CONFIG_SYSROOT_DIR=$sysroot
   common+=(-DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++
-    "-DCMAKE_PREFIX_PATH=$sysroot/usr;$work/prefix")
+    -DQUORATE_UTFCPP_HEADERS=/usr/include/utf8cpp "-DCMAKE_PREFIX_PATH=$sysroot/usr;$work/prefix")
   run=(qemu-aarch64 -L /usr/aarch64-linux-gnu -E "LD_LIBRARY_PATH=$sysroot/usr/lib/aarch64-linux-gnu")
   # Unoptimised tests would take an hour in the emulator.
   own=(-DCMAKE_CXX_FLAGS=-Og -DQUORATE_BUILD_TESTS=ON -DQUORATE_ISAL=OFF

@@ -32,7 +32,7 @@ link_dependencies() {
   rm -rf "$1"
   mkdir -p "$1"/{bin,include/openssl,lib/{cmake,"$machine"/cmake}} "$2"/{include,lib}
   ln -s "$(command -v protoc)" "$1/bin"
-  ln -s /usr/include/{absl,asio,asio.hpp,boost,google,nlohmann,re2,zconf.h,zlib.h} "$1/include"
+  ln -s /usr/include/{absl,asio,asio.hpp,boost,google,nlohmann,re2,utf8cpp,zconf.h,zlib.h} "$1/include"
   ln -s /usr/include/{,"$machine"/}openssl/* "$1/include/openssl"
   ln -s "/usr/lib/$machine"/lib{crypto,protobuf,re2,ssl,z}.so "$1/lib"
   ln -s /usr/include/sqlite3.h "$2/include"
@@ -98,5 +98,5 @@ add_subdirectory($sources abseil EXCLUDE_FROM_ALL SYSTEM)
 target_compile_definitions(absl_malloc_internal PRIVATE _LARGEFILE64_SOURCE) # Debian 12's Abseil uses off64_t
 EOF
   common+=("${tools[@]}" "-DCMAKE_PROJECT_outside_INCLUDE=$work/vendor.cmake" -DQUORATE_{GRPC,TCP}"=OFF"
-    "-DQUORATE_URL=file://$root" "-DFETCHCONTENT_SOURCE_DIR_QUORATE=$root")
+    -DQUORATE_UTFCPP_HEADERS=/usr/include/utf8cpp "-DQUORATE_URL=file://$root" "-DFETCHCONTENT_SOURCE_DIR_QUORATE=$root")
 }

@@ -214,7 +214,7 @@ TEST_CASE("A client's certificate determines its principal, and both sides learn
   CHECK_THAT(port.Visit(TlsOptionsOf(expired, authority.own())), Contains("has expired"));
   CHECK(port.log->Gets("is refused: certificate has expired"));
   CHECK_THAT(port.Visit(authority.Client("CN=Eve\n\",O=Guests")), !Contains("User:"));
-  CHECK(port.log->Gets(R"(no rule of ssl.principal.mapping.rules matches the subject 'CN=Eve\n\\\",O=Guests')"));
+  CHECK(port.log->Gets(R"(no rule of ssl.principal.mapping.rules matches the subject 'CN=Eve\\n\\\",O=Guests')"));
   CHECK(port.loop->counters().handed_over == 1);
 }
 

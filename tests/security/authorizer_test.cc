@@ -165,7 +165,7 @@ TEST_CASE("The audit log escapes names, and limits the line length and each prin
   CHECK(lines.empty());
   for (int i = 0; i < 3; ++i) CHECK(KafkaErrorOf(eve.Check(Op::kRead, Resource::Group("g\" x=\x1b"))) == 30);
   REQUIRE(lines.size() == 1);
-  CHECK(lines[0] == R"(event=access_denied principal="User:e\x0ave" host="10.1.2.3" operation=READ resource=GROUP )"
+  CHECK(lines[0] == R"(event=access_denied principal="User:e\nve" host="10.1.2.3" operation=READ resource=GROUP )"
                     R"(name="g\" x=\x1b" api=Fetch)");
   for (int i = 0; i < 1000; ++i) (void)eve.Demand(Op::kRead, Resource::Topic(absl::StrCat(i, std::string(9000, 'x'))));
   CHECK(lines.size() == 50);
@@ -176,7 +176,7 @@ TEST_CASE("The audit log escapes names, and limits the line length and each prin
   CHECK(lines.size() == 51);
   judge.clock.Advance(absl::Seconds(10));
   judge.authorizer.FlushAudit();
-  CHECK(lines.back() == R"(event=access_denied principal="User:e\x0ave" omitted=953)");
+  CHECK(lines.back() == R"(event=access_denied principal="User:e\nve" omitted=953)");
   (void)eve.Demand(Op::kRead, Resource::Topic("t"));
   CHECK(lines.size() == 53);
 }

@@ -176,6 +176,9 @@ TEST_CASE("A JAAS error gives the line and column, and quotes none of the input"
     CHECK_FALSE(absl::StrContains(message, "hunter2"));
   }
   CHECK(ParseJaasFile("A {\n M required;\n}\nB {};").status().message() == "expected ';' after '}' (line 4, column 1)");
+  CHECK(ParseJaasFile("// B\xfcro\nA { M required p=\"\\374\"; };")->at("A")[0].options.at("p") == "\xc3\xbc");
+  CHECK(ParseJaasFile("A {\n M required p=\"Z\xfcrich\"; };").status().message() ==
+        "a name or value isn't UTF-8 text: save the file as UTF-8 (line 2, column 15)");
 }
 
 }  // namespace

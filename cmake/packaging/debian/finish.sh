@@ -16,7 +16,7 @@ mkdir -p "$documents"
 
 # Prints the packages whose code is inside this one: libraries that are all or mostly headers, and static archives.
 contained_packages() {
-  local files=(/usr/include/{absl/base/config.h,asio.hpp,boost/beast.hpp,nlohmann/json.hpp})
+  local files=(/usr/include/{absl/base/config.h,asio.hpp,boost/beast.hpp,nlohmann/json.hpp,utf8cpp/utf8.h})
   if [[ $name == quorate ]]; then
     files+=(/usr/include/{CLI/CLI.hpp,fmt/core.h,spdlog/spdlog.h})
     [[ ! -e $archives ]] || mapfile -t -O "${#files[@]}" files <"$archives"

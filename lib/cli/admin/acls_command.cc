@@ -22,6 +22,7 @@
 #include "cli/common/output.h"
 #include "quorate/acl.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -48,7 +49,7 @@ struct AclPattern {
 
   [[nodiscard]] AclFilter filter() const { return {type, name, pattern_type}; }
   [[nodiscard]] std::string ToString() const {
-    return absl::StrCat("ResourcePattern(resourceType=", AclName(type), ", name=", ShownText(name),
+    return absl::StrCat("ResourcePattern(resourceType=", AclName(type), ", name=", ReadableText(name),
                         ", patternType=", AclName(pattern_type), ")");
   }
 };
@@ -203,7 +204,7 @@ std::string AclsMisuse(const AclsArgs& args) {
 // ---- Output ----
 
 std::string AclEntryText(const AclBinding& acl) {
-  return absl::StrCat("(principal=", ShownText(acl.principal), ", host=", ShownText(acl.host),
+  return absl::StrCat("(principal=", ReadableText(acl.principal), ", host=", ReadableText(acl.host),
                       ", operation=", AclName(acl.operation), ", permissionType=", AclName(acl.permission), ")");
 }
 
@@ -258,7 +259,7 @@ absl::Status ListAcls(const AclsArgs& args, AdminClient& admin, const Context& c
   }
   if (principals.empty()) PrintAcls(*context.out, acls, nullptr);
   for (const std::string& principal : principals) {
-    *context.out << "ACLs for principal `" << ShownText(principal) << "`\n";
+    *context.out << "ACLs for principal `" << ReadableText(principal) << "`\n";
     PrintAcls(*context.out, acls, &principal);
   }
   return absl::OkStatus();

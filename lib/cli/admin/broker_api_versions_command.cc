@@ -12,6 +12,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -68,10 +69,10 @@ int Run(const VersionsArgs& args, const Context& context) {
       list.push_back(ToJson(broker));
       continue;
     }
-    *context.out << ShownText(broker.endpoint.Address()) << " (id: " << broker.id.value()
-                 << " rack: " << (broker.rack.empty() ? "null" : ShownText(broker.rack)) << " isFenced: false) -> ";
+    *context.out << ReadableText(broker.endpoint.Address()) << " (id: " << broker.id.value()
+                 << " rack: " << (broker.rack.empty() ? "null" : ReadableText(broker.rack)) << " isFenced: false) -> ";
     if (!broker.apis.ok()) {
-      *context.out << "ERROR: " << ShownText(broker.apis.status().message()) << '\n';
+      *context.out << "ERROR: " << ReadableText(broker.apis.status().message()) << '\n';
       continue;
     }
     const char* separator = "(\n\t";

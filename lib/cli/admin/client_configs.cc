@@ -16,6 +16,7 @@
 #include "cli/common/connection.h"
 #include "cli/common/json_output.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -164,9 +165,9 @@ absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& cont
                                                              const std::string& remove) {
   absl::StatusOr<std::string> text = add_file.empty() ? add : ReadFile(context.files, add_file);
   if (!text.ok()) return text.status();
-  text = DecodeText(*text);
   const auto configs =
       add_file.empty() ? ParseClientConfigs(WithoutTrailingCommas(*text)) : ParseConfigFile(*text, add_file);
+  if (!add_file.empty() && !configs.ok()) return configs.status();  // it quotes nothing from the file
   ClientConfigChanges changes;
   absl::Status status = configs.status();
   for (const ConfigChange& config : configs.value_or(std::vector<ConfigChange>())) {
@@ -228,13 +229,13 @@ absl::Status DescribeClientConfigs(AdminClient& admin, const ClientQuotaEntity& 
     const std::string values = absl::StrJoin(quota.values, ", ", [](std::string* text, const auto& value) {
       absl::StrAppend(text, value.first, "=", JavaDoubleText(value.second));
     });
-    out << "Quota configs for " << ShownText(absl::StrCat(quota.entity.ToString(), " are ", values)) << '\n';
+    out << "Quota configs for " << ReadableText(absl::StrCat(quota.entity.ToString(), " are ", values)) << '\n';
   }
   for (const ScramUserDescription& user : *users) {
     const std::string values = absl::StrJoin(user.iterations, ", ", [](std::string* text, const auto& credential) {
       absl::StrAppend(text, ScramMechanismName(credential.first), "=iterations=", credential.second);
     });
-    out << "SCRAM credential configs for user-principal '" << ShownText(user.name) << "' are " << values << '\n';
+    out << "SCRAM credential configs for user-principal '" << ReadableText(user.name) << "' are " << values << '\n';
   }
   return absl::OkStatus();
 }

@@ -19,6 +19,7 @@
 #include "cli/common/output.h"
 #include "quorate/metadata.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -51,7 +52,7 @@ int PrintId(const ClusterArgs& args, const Context& context) {
   if (args.format == OutputFormat::kJson) {
     WriteJson(*context.out, Json{{"clusterId", id}});
   } else {
-    *context.out << "Cluster ID: " << ShownText(id) << '\n';
+    *context.out << "Cluster ID: " << ReadableText(id) << '\n';
   }
   return kExitOk;
 }

@@ -20,6 +20,7 @@
 #include "cli/common/output.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -88,7 +89,7 @@ std::string ResolveEntities(const CLI::App& command, const EntityOptions& typed,
 
 int FailConfigs(const Context& context, const absl::Status& status) {
   const std::string remedy = RemedyFor(status);
-  *context.err << "Error while executing config command : " << ShownText(Sentence(status.message()));
+  *context.err << "Error while executing config command : " << ReadableText(Sentence(status.message()));
   if (!remedy.empty()) *context.err << ' ' << Sentence(remedy);
   *context.err << '\n';
   return kExitFailure;
@@ -205,7 +206,8 @@ int Describe(const ConfigsArgs& args, AdminClient& admin, const Context& context
       // Kafka's tool prints this message to stdout and succeeds. With JSON output it goes to stderr, so that stdout
       // stays valid JSON.
       (args.format == OutputFormat::kJson ? *context.err : *context.out)
-          << "The topic '" << ShownText(resource.resource.name) << "' doesn't exist and doesn't have dynamic config.\n";
+          << "The topic '" << ReadableText(resource.resource.name)
+          << "' doesn't exist and doesn't have dynamic config.\n";
       if (args.format != OutputFormat::kJson) return kExitOk;
     }  // otherwise, the topic was deleted after ListTopics returned it
   }
@@ -269,8 +271,8 @@ int RunClientConfigs(const ConfigsArgs& args, AdminClient& admin, const Context&
   } else if (name.kind == QuotaName::Kind::kDefault) {
     *context.out << "Completed updating default config for " << type << " in the cluster.\n";
   } else {
-    *context.out << "Completed updating config for " << type.substr(0, type.size() - 1) << ' ' << ShownText(name.name)
-                 << ".\n";
+    *context.out << "Completed updating config for " << type.substr(0, type.size() - 1) << ' '
+                 << ReadableText(name.name) << ".\n";
   }
   return kExitOk;
 }

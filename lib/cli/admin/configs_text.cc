@@ -12,6 +12,7 @@
 #include "cli/common/context.h"
 #include "cli/common/json_output.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -95,8 +96,8 @@ void PrintConfig(std::ostream& out, const ConfigDescription& config) {
       absl::StrJoin(config.synonyms, ", ", [](std::string* text, const ConfigDescription::Synonym& synonym) {
         absl::StrAppend(text, NameOf(synonym.source), ":", synonym.key, "=", synonym.value.value_or("null"));
       });
-  out << "  " << ShownText(config.key) << '=' << ShownText(config.value.value_or("null"))
-      << " sensitive=" << (config.sensitive ? "true" : "false") << " synonyms={" << ShownText(synonyms) << "}\n";
+  out << "  " << ReadableText(config.key) << '=' << ReadableText(config.value.value_or("null"))
+      << " sensitive=" << (config.sensitive ? "true" : "false") << " synonyms={" << ReadableText(synonyms) << "}\n";
 }
 
 }  // namespace
@@ -128,9 +129,10 @@ absl::StatusOr<std::vector<ConfigChange>> ParseAddedConfigs(absl::string_view te
 }
 
 absl::StatusOr<std::vector<ConfigChange>> ParseConfigFile(absl::string_view text, absl::string_view path) {
+  const absl::StatusOr<std::vector<ClientProperty>> properties = ParseClientProperties(text, std::string(path));
+  if (!properties.ok()) return properties.status();
   std::vector<ConfigChange> changes;
-  for (const auto& [key, value, where] : ParseClientProperties(DecodeText(text), std::string(path))) {
-    if (key.empty()) return Bad(absl::StrCat(where, " has no key"));
+  for (const auto& [key, value, where] : *properties) {
     PutConfig({key, ConfigChange::Operation::kSet, value}, &changes);
   }
   return changes;
@@ -148,7 +150,7 @@ std::vector<ConfigChange> ParseDeletedConfigs(absl::string_view text) {
 
 std::string ShownResource(const ConfigResource& resource) {
   if (resource.name.empty()) return "";
-  return absl::StrCat(TypeNameOf(resource), " ", ShownText(resource.name));
+  return absl::StrCat(TypeNameOf(resource), " ", ReadableText(resource.name));
 }
 
 void PrintConfigs(std::ostream& out, OutputFormat format, const std::vector<ResourceDescription>& resources, bool all) {

@@ -8,6 +8,7 @@
 #include "cli/common/output.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -16,7 +17,7 @@ constexpr absl::Duration kReplicaPollInterval = absl::Milliseconds(100);
 
 // Returns, for example, "mail-0-1" for the replica on broker 1.
 std::string ShownReplica(const ReplicaName& replica) {
-  return ShownText(absl::StrCat(TopicAndIndex(replica.first), "-", replica.second.value()));
+  return ReadableText(absl::StrCat(TopicAndIndex(replica.first), "-", replica.second.value()));
 }
 
 absl::string_view WithoutTrailingSlashes(absl::string_view path) {
@@ -62,12 +63,12 @@ absl::Status SendMoves(AdminClient& admin, const Context& context, const Replica
       const ReplicaLogDir& move = sent[i];
       const absl::Status& result = (*results)[i];
       if (result.ok()) {
-        *context.out << success << ShownText(move.path) << " for replica " << TopicAndIndex(move.partition)
+        *context.out << success << ReadableText(move.path) << " for replica " << TopicAndIndex(move.partition)
                      << " with broker " << move.broker.value() << '\n';
       } else if (KafkaErrorOf(result) == kafka_errors::kReplicaNotAvailable && context.clock->Now() < deadline) {
         pending.push_back(move);
       } else if (!IsInPlace(move, found)) {
-        if (refused.empty()) cause = absl::StrCat(ShownText(move.path), ": ", ExplainMoveError(result));
+        if (refused.empty()) cause = absl::StrCat(ReadableText(move.path), ": ", ExplainMoveError(result));
         refused.push_back(ShownReplica({move.partition, move.broker}));
       }
     }
@@ -109,7 +110,7 @@ absl::Status StartMoves(AdminClient& admin, const Context& context, const Replic
 bool ReportMoves(const Context& context, const ReplicaDirectories& targets, const FoundReplicas& found) {
   std::ostream& out = *context.out;
   for (const auto& [replica, target] : targets) {
-    const std::string partition = ShownText(TopicAndIndex(replica.first));
+    const std::string partition = ReadableText(TopicAndIndex(replica.first));
     const int32_t broker = replica.second.value();
     const auto current = found.current.find(replica);
     const auto future = found.future.find(replica);
@@ -123,11 +124,11 @@ bool ReportMoves(const Context& context, const ReplicaDirectories& targets, cons
       out << "Reassignment of replica " << ShownReplica(replica)
           << (is_moving ? " is still in progress.\n" : " completed successfully.\n");
     } else if (is_moving) {
-      out << "Partition " << partition << " on broker " << broker << " is being moved to log dir " << ShownText(goal)
-          << " instead of " << ShownText(target) << ".\n";
+      out << "Partition " << partition << " on broker " << broker << " is being moved to log dir " << ReadableText(goal)
+          << " instead of " << ReadableText(target) << ".\n";
     } else {
       out << "Partition " << partition << " on broker " << broker << " is not being moved from log dir "
-          << ShownText(goal) << " to " << ShownText(target) << ".\n";
+          << ReadableText(goal) << " to " << ReadableText(target) << ".\n";
     }
   }
   return !found.future.empty() || !found.stopped.empty();

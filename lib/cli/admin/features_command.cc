@@ -13,6 +13,7 @@
 #include "cli/common/output.h"
 #include "cli/storage/release_versions.h"
 #include "quorate/metadata.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -37,7 +38,7 @@ int PrintFeatures(const FeaturesArgs& args, const Context& context) {
   for (const auto& [name, min, max, level] : *features) {
     list.push_back({{"feature", name}, {"supportedMin", min}, {"supportedMax", max}, {"level", level}});
     if (args.format == OutputFormat::kJson) continue;
-    *context.out << "Feature: " << ShownText(name) << "\tSupportedMinVersion: " << LevelName(name, min)
+    *context.out << "Feature: " << ReadableText(name) << "\tSupportedMinVersion: " << LevelName(name, min)
                  << "\tSupportedMaxVersion: " << LevelName(name, max)
                  << "\tFinalizedVersionLevel: " << LevelName(name, level) << "\tEpoch: -\n";
   }
@@ -73,7 +74,7 @@ int ChangeFeatures(const FeaturesArgs& args, FeatureAction action, const Context
   if (!admin.ok()) return Fail(context, admin.status());
   if (absl::Status done = (*admin)->UpdateFeatures(*changes, args.dry_run); !done.ok()) return Fail(context, done);
   for (const FeatureChange& change : *changes) {
-    *context.out << ShownText(change.name) << (args.dry_run ? " can be " : " was ");
+    *context.out << ReadableText(change.name) << (args.dry_run ? " can be " : " was ");
     if (action == FeatureAction::kDisable) {
       *context.out << "disabled.\n";
     } else {

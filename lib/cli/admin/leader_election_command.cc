@@ -20,6 +20,7 @@
 #include "cli/common/partition_selection.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -85,10 +86,11 @@ int Report(const ElectionArgs& args, const Context& context, const std::vector<E
   const std::string type = args.election == Election::kPreferred ? "PREFERRED" : "UNCLEAN";
   if (!elected.empty()) {
     *context.out << "Successfully completed leader election (" << type << ") for partitions "
-                 << ShownText(absl::StrJoin(elected, ", ")) << '\n';
+                 << ReadableText(absl::StrJoin(elected, ", ")) << '\n';
   }
   if (!unneeded.empty()) {
-    *context.out << "Valid replica already elected for partitions " << ShownText(absl::StrJoin(unneeded, ", ")) << '\n';
+    *context.out << "Valid replica already elected for partitions " << ReadableText(absl::StrJoin(unneeded, ", "))
+                 << '\n';
   }
   return exit_code;
 }
@@ -108,7 +110,7 @@ int ConfirmLossyElections(const ElectionArgs& args, const Context& context, Admi
   } else if (names.empty()) {
     *context.out << "No lossy election awaits a confirmation there.\n";
   } else {
-    *context.out << "Confirmed the lossy election of partitions " << ShownText(absl::StrJoin(names, ", ")) << '\n';
+    *context.out << "Confirmed the lossy election of partitions " << ReadableText(absl::StrJoin(names, ", ")) << '\n';
   }
   return kExitOk;
 }

@@ -16,6 +16,7 @@
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
 #include "cli/common/output.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -95,9 +96,7 @@ int RunLogDirs(const LogDirsArgs& args, const Context& context) {
   if (human) {
     *context.out << "Received log directory information from brokers " << absl::StrJoin(responded, ",") << '\n';
   }
-  *context.out << Json{{"version", 1}, {"brokers", std::move(list)}}.dump(human ? -1 : 2, ' ', false,
-                                                                          Json::error_handler_t::replace)
-               << '\n';
+  *context.out << JsonText(Json{{"version", 1}, {"brokers", std::move(list)}}, human ? -1 : 2) << '\n';
   return exit_code;
 }
 

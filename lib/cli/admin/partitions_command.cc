@@ -15,6 +15,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "quorate/raft_topics_admin.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -66,7 +67,7 @@ int RunPartitionsDescribe(const PartitionsArgs& args, AdminClient& admin, const 
       for (const ReplicaKey& voter : replica.voters) voters.push_back(voter.id.value());
       rows.push_back({index, state, absl::StrCat(replica.key.id.value()), replica.leads ? "yes" : "no",
                       absl::StrCat(replica.log_end.epoch.value()), absl::StrCat(replica.log_end.end.value()),
-                      absl::StrJoin(voters, ","), ShownText(replica.problem)});
+                      absl::StrJoin(voters, ","), ReadableText(replica.problem)});
       replicas.push_back({{"instance", replica.key.id.value()},
                           {"leads", replica.leads},
                           {"lastEpoch", replica.log_end.epoch.value()},
@@ -143,7 +144,7 @@ int RunPartitionsRecover(const PartitionsArgs& args, AdminClient& admin, const C
 
 int ShowTopicBackup(const absl::StatusOr<TopicBackupInfo>& backup, absl::string_view verdict, const Context& context) {
   if (!backup.ok()) return Fail(context, backup.status().message());
-  *context.out << "Topic:      " << ShownText(backup->topic) << "\nPartitions: " << backup->partitions
+  *context.out << "Topic:      " << ReadableText(backup->topic) << "\nPartitions: " << backup->partitions
                << "\nCreated:    " << absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", backup->created, absl::UTCTimeZone())
                << "\nBytes:      " << backup->bytes << "\nConfirmed:  " << backup->confirmed_partitions << " of "
                << backup->partitions << " partitions, by a comparison of their replicas\n"

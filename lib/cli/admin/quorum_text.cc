@@ -11,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "cli/common/context.h"
 #include "cli/common/json_output.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -30,7 +31,7 @@ std::string ListOfReplicas(const std::vector<ReplicaStatus>& replicas, bool with
     list.push_back(std::move(entry));
   }
   // Only the indented form has the spaces. Its line breaks are never within a string, where they would be escaped.
-  return absl::StrReplaceAll(list.dump(0, ' ', false, Json::error_handler_t::replace), {{",\n", ", "}, {"\n", ""}});
+  return absl::StrReplaceAll(JsonText(list, 0), {{",\n", ", "}, {"\n", ""}});
 }
 
 std::vector<ReplicaStatus> AsReplicas(const std::vector<Voter>& voters) {
@@ -182,7 +183,7 @@ void PrintQuorumStatus(std::ostream& out, OutputFormat format, const QuorumDescr
     return;
   }
   const auto line = [&](const char* label, const std::string& value) {
-    out << absl::StrFormat("%-24s%s\n", label, ShownText(value));
+    out << absl::StrFormat("%-24s%s\n", label, ReadableText(value));
   };
   line("ClusterId:", cluster);
   line("LeaderId:", absl::StrCat(quorum.leader.value()));

@@ -23,6 +23,7 @@
 #include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
 #include "cli/common/partition_selection.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -46,8 +47,6 @@ struct ReassignmentFile {
   ReplicaAssignments replicas;
   ReplicaDirectories directories = {};  // without those that the file gives as "any"
 };
-
-std::string ShownEntry(const Json& entry) { return entry.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 bool IsIndex(const Json& value) {
   return value.is_number_unsigned() && value.get<uint64_t>() <= static_cast<uint64_t>(INT32_MAX);
@@ -78,7 +77,7 @@ absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path
   if (!json.is_object() || !json.contains(key) || !json[key].is_array() || (json[key].empty() && !may_be_empty))
     return Bad(absl::StrCat(path, " has no list of ", key));
   if (json.contains("version") && json["version"] != 1)
-    return Bad(absl::StrCat(path, " has version ", ShownEntry(json["version"]), ", but only version 1 is supported"));
+    return Bad(absl::StrCat(path, " has version ", JsonText(json["version"]), ", but only version 1 is supported"));
   if (const std::optional<std::string> unknown = FindUnknownKey(json, {"version", key}))
     return Bad(absl::StrCat(path, " has the key '", *unknown, "', which isn't version or ", key));
   return std::move(json[key]);
@@ -91,7 +90,7 @@ absl::StatusOr<ReassignmentFile> ReadReassignmentFile(const Context& context, co
   ReassignmentFile file;
   for (const Json& entry : *entries) {
     const auto bad = [&](absl::string_view why) {
-      return Bad(absl::StrCat(path, " has the entry ", ShownEntry(entry), ", ", why));
+      return Bad(absl::StrCat(path, " has the entry ", JsonText(entry), ", ", why));
     };
     const bool is_complete = NamesTopic(entry) && entry.contains("partition") && IsIndex(entry["partition"]) &&
                              entry.contains("replicas") && entry["replicas"].is_array() && !entry["replicas"].empty() &&
@@ -130,7 +129,7 @@ std::string ToReassignmentFile(const ReplicaAssignments& assignments, const Repl
     }
     list.push_back({{"topic", name.topic}, {"partition", name.partition}, {"replicas", ids}, {"log_dirs", paths}});
   }
-  return ShownEntry(Json{{"version", 1}, {"partitions", std::move(list)}});
+  return JsonText(Json{{"version", 1}, {"partitions", std::move(list)}});
 }
 
 // ---- Actions ----
@@ -202,7 +201,7 @@ absl::Status GenerateReassignments(const ReassignArgs& args, AdminClient& admin,
   std::set<std::string> topics;
   for (const Json& entry : *entries) {
     if (!NamesTopic(entry)) {
-      return Bad(absl::StrCat(args.topics_file, " has the entry ", ShownEntry(entry),
+      return Bad(absl::StrCat(args.topics_file, " has the entry ", JsonText(entry),
                               R"(, which isn't like {"topic": "mail"})"));
     }
     const std::string& topic = *topics.insert(entry["topic"].get<std::string>()).first;
@@ -316,7 +315,7 @@ absl::Status VerifyReassignments(const ReassignArgs& args, const ReassignmentFil
     } else if (present == target) {
       out << "Reassignment of partition " << TopicAndIndex(name) << " is completed.\n";
     } else {
-      out << "There is no active reassignment of partition " << ShownText(TopicAndIndex(name))
+      out << "There is no active reassignment of partition " << ReadableText(TopicAndIndex(name))
           << ", but replica set is " << JoinIds(present) << " rather than " << JoinIds(target) << ".\n";
     }
   }

@@ -24,6 +24,7 @@
 #include "quorate/limits.h"
 #include "quorate/metadata.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -113,14 +114,14 @@ int FailTopic(const TopicsArgs& args, const Context& context, const absl::Status
   std::string remedy = RemedyFor(status);
   if (KafkaErrorOf(status) == kafka_errors::kTopicAlreadyExists) remedy = "Use --if-not-exists to be content with that";
   std::ostream& out = FailureStream(args, context);
-  out << "Error while executing topic command : " << ShownText(Sentence(status.message()));
+  out << "Error while executing topic command : " << ReadableText(Sentence(status.message()));
   if (!remedy.empty()) out << ' ' << Sentence(remedy);
   out << '\n';
   return kExitFailure;
 }
 
 int FailMissing(const TopicsArgs& args, const Context& context, const std::string& topic) {
-  FailureStream(args, context) << "Error while executing topic command : Topic '" << ShownText(topic)
+  FailureStream(args, context) << "Error while executing topic command : Topic '" << ReadableText(topic)
                                << "' does not exist as expected. quorate topics --list shows the existing topics.\n";
   return kExitFailure;
 }

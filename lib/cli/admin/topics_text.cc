@@ -20,6 +20,7 @@
 #include "quorate/limits.h"
 #include "quorate/metadata.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -77,7 +78,7 @@ void PrintTopic(std::ostream& out, const TopicDescription& topic, const Partitio
     out << "Topic: " << topic.name << "\tTopicId: " << topic.topic_id.ToString()
         << "\tPartitionCount: " << topic.partitions.size()
         << "\tReplicationFactor: " << ReplicationFactorOf(topic, ongoing)
-        << "\tConfigs: " << ShownText(absl::StrJoin(topic.configs, ",", absl::PairFormatter("="))) << '\n';
+        << "\tConfigs: " << ReadableText(absl::StrJoin(topic.configs, ",", absl::PairFormatter("="))) << '\n';
   }
   for (const PartitionDescription& partition : topic.partitions) {
     const ReassignmentDescription move = ReassignmentOf(ongoing, topic.name, partition.partition);

@@ -21,6 +21,7 @@
 #include "cli/common/output.h"
 #include "cli/common/topic_kind.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -53,7 +54,7 @@ void PrintTransactionsTable(const TransactionsTable& table, OutputFormat format,
     lines.emplace_back();
     for (size_t i = 0; i < row.size(); ++i) {
       objects.back()[table.columns[i]] = row[i];
-      lines.back().push_back(row[i].is_string() ? ShownText(row[i].get<std::string>())
+      lines.back().push_back(row[i].is_string() ? ReadableText(row[i].get<std::string>())
                              : row[i].is_null() ? "None"
                                                 : row[i].dump());
     }

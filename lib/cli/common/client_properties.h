@@ -21,9 +21,8 @@ struct ClientProperty {
   std::string where = {};  // the origin: "client.properties, line 3", or the name of a command-line option
 };
 
-// Parses Java's properties format, including comments, escapes and continuation lines. A key is separated from its
-// value by `=`, `:` or spaces.
-std::vector<ClientProperty> ParseClientProperties(absl::string_view text, const std::string& file);
+// Parses the text as a node parses its own file. Blanks at the end of a value are dropped, unless they are escaped.
+absl::StatusOr<std::vector<ClientProperty>> ParseClientProperties(absl::string_view text, const std::string& file);
 absl::StatusOr<std::vector<ClientProperty>> ReadClientProperties(FileSystem* files, const std::string& path);
 
 // Parses one pair, such as "acks=all". `option` is the name of the command-line option that supplied the pair.

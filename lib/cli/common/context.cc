@@ -1,51 +1,22 @@
 #include "cli/common/context.h"
 
 #include <sys/stat.h>
-#include <unistd.h>
 
-#include <cerrno>
-#include <cstring>
 #include <map>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "cli/common/file_access.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
 namespace {
-
-absl::StatusOr<std::string> ReadStream(int descriptor, const std::string& path, size_t bytes_max) {
-  std::string text;
-  char buffer[16 << 10];
-  while (text.size() <= bytes_max) {
-    const ssize_t count = ::read(descriptor, buffer, sizeof(buffer));
-    if (count == 0) return text;
-    if (count > 0) {
-      text.append(buffer, static_cast<size_t>(count));
-    } else if (errno != EINTR) {
-      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                       absl::StrCat(path, " can't be read: ", std::strerror(errno)));
-    }
-  }
-  return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                   absl::StrCat(path, " has more than the allowed ", bytes_max, " bytes"));
-}
-
-// The bidirectional embedding, override or isolate that `text` begins with, or 0. Each reorders the text after it.
-unsigned LeadingBidiControl(absl::string_view text) {
-  if (text.size() < 3 || text[0] != '\xe2') return 0;
-  const unsigned second = static_cast<unsigned char>(text[1]), third = static_cast<unsigned char>(text[2]);
-  const bool is_control =
-      (second == 0x80 && third >= 0xaa && third <= 0xae) || (second == 0x81 && third >= 0xa6 && third <= 0xa9);
-  return is_control ? 0x2000u | (second & 0x3fu) << 6 | (third & 0x3fu) : 0u;
-}
 
 // The library marks the failure of an OAuth issuer, which otherwise looks like an unreachable node.
 constexpr absl::string_view kIssuerFailureMark = "quorate.dev/issuer-failure";
@@ -53,30 +24,6 @@ constexpr absl::string_view kIssuerFailureMark = "quorate.dev/issuer-failure";
 bool IsIssuerFailure(const absl::Status& status) { return status.GetPayload(kIssuerFailureMark).has_value(); }
 
 }  // namespace
-
-std::string ShownText(absl::string_view text) {
-  std::string shown;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const auto c = static_cast<unsigned char>(text[i]);
-    // Unicode has 32 more control characters, from U+0080 on.
-    const bool second = c == 0xc2 && i + 1 < text.size() && (static_cast<unsigned char>(text[i + 1]) & 0xe0) == 0x80;
-    if (c == '\n') {
-      shown += "\\n";
-    } else if (c == '\t') {
-      shown += "\\t";
-    } else if (c < 0x20 || c == 0x7f) {
-      absl::StrAppendFormat(&shown, "\\x%02x", c);
-    } else if (second) {
-      absl::StrAppendFormat(&shown, "\\x%02x", static_cast<unsigned char>(text[++i]));
-    } else if (const unsigned control = LeadingBidiControl(text.substr(i)); control != 0) {
-      absl::StrAppendFormat(&shown, "\\u%04x", control);
-      i += 2;
-    } else {
-      shown += text[i];
-    }
-  }
-  return shown;
-}
 
 std::string Sentence(absl::string_view text) {
   absl::string_view trimmed = absl::StripAsciiWhitespace(text);
@@ -87,7 +34,7 @@ std::string Sentence(absl::string_view text) {
 }
 
 int Fail(const Context& context, absl::string_view message, absl::string_view remedy) {
-  *context.err << "error: " << ShownText(Sentence(message));
+  *context.err << "error: " << ReadableText(Sentence(message));
   if (const std::string access = RemedyForAccess(message); !access.empty()) *context.err << ' ' << Sentence(access);
   if (!remedy.empty()) *context.err << ' ' << Sentence(remedy);
   *context.err << '\n';
@@ -100,7 +47,8 @@ int Fail(const Context& context, const absl::Status& status, absl::string_view r
   // The library marks a message that has a line for each problem. It has escaped the users' text in those lines.
   if (!status.GetPayload("quorate.dev/problem-list").has_value()) return Fail(context, status.message(), remedy);
   *context.err << "error: ";
-  for (const absl::string_view line : absl::StrSplit(status.message(), '\n')) *context.err << ShownText(line) << '\n';
+  for (const absl::string_view line : absl::StrSplit(status.message(), '\n'))
+    *context.err << ReadableText(line) << '\n';
   if (const std::string access = RemedyForAccess(status.message()); !access.empty())
     *context.err << Sentence(access) << '\n';
   if (!remedy.empty()) *context.err << Sentence(remedy) << '\n';
@@ -108,7 +56,7 @@ int Fail(const Context& context, const absl::Status& status, absl::string_view r
 }
 
 void Warn(const Context& context, absl::string_view message) {
-  *context.err << "warning: " << ShownText(Sentence(message)) << '\n';
+  *context.err << "warning: " << ReadableText(Sentence(message)) << '\n';
 }
 
 std::string RemedyFor(const absl::Status& status) {
@@ -172,38 +120,14 @@ absl::Status OfRead(const absl::Status& status) {
 }
 
 absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path, size_t bytes_max) {
-  absl::StatusOr<bool> exists = files->Exists(path);
-  if (!exists.ok()) return exists.status();
-  if (!*exists) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("the file ", path, " doesn't exist"));
-  }
-  absl::StatusOr<bool> directory = files->IsDirectory(path);
-  if (directory.ok() && *directory) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     absl::StrCat(path, " is a directory; specify a file"));
-  }
   // A pipe gives its content only once, but some commands read the same file for two purposes.
   thread_local std::map<std::pair<dev_t, ino_t>, std::string> read_pipes;
   struct stat info = {};
   const bool is_pipe = ::stat(path.c_str(), &info) == 0 && S_ISFIFO(info.st_mode);
   const std::pair pipe_id(info.st_dev, info.st_ino);
   if (is_pipe && read_pipes.contains(pipe_id)) return read_pipes[pipe_id];
-  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kRead);
-  if (!file.ok()) return file.status();
-  absl::StatusOr<uint64_t> size = (*file)->Size();
-  if (!size.ok()) return size.status();
-  if (*size > bytes_max) {
-    return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                     absl::StrCat(path, " has ", *size, " bytes; the limit is ", bytes_max));
-  }
-  // A pipe, such as /dev/stdin, has the size 0 whatever it holds.
-  if (*size == 0 && (*file)->descriptor() >= 0) {
-    absl::StatusOr<std::string> streamed = ReadStream((*file)->descriptor(), path, bytes_max);
-    if (is_pipe && streamed.ok()) read_pipes[pipe_id] = *streamed;
-    return streamed;
-  }
-  std::string text;
-  if (absl::Status read = (*file)->ReadAt(0, *size, &text); !read.ok()) return read;
+  absl::StatusOr<std::string> text = ReadTextFile(files, path, bytes_max, Pipes::kRead);
+  if (is_pipe && text.ok()) read_pipes[pipe_id] = *text;
   return text;
 }
 

@@ -21,6 +21,7 @@
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -64,10 +65,9 @@ absl::Status OfRead(const absl::Status& status);
 // `text` with a full stop (or what it ends with already).
 std::string Sentence(absl::string_view text);
 
-// The whole content of a file, at most `bytes_max`. The error names the path.
-inline constexpr size_t kFileBytesMax = 1u << 20;
+// ReadTextFile, which also takes a pipe such as /dev/stdin.
 inline constexpr size_t kPartitionFileBytesMax = 256u << 20;  // for a file that has an entry for each partition
-absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path, size_t bytes_max = kFileBytesMax);
+absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path, size_t bytes_max = kTextFileBytesMax);
 
 // A fresh random id: version 4, never a reserved one, and never with a leading '-', which a command line
 // would take for an option (as Kafka's random-uuid does).
@@ -77,10 +77,6 @@ Uuid NewUuid(Random* random);
 inline absl::Status Bad(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
-
-// Escapes control characters in users' text, such as arguments, group ids and configuration values, so that they
-// neither move a terminal's cursor nor break lines. They are written as in C: "\x1b[31m", "\n".
-std::string ShownText(absl::string_view text);
 
 }  // namespace quorate::cli
 

@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "cli/common/context.h"
 #include "cli/server/container_mounts.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -36,7 +37,8 @@ std::string RemedyForDeniedPath(std::string path) {
   std::string text = absl::StrCat("This process runs as the user ", OwnUserText());
   const std::string owner = absl::StrCat(info.st_uid, ":", info.st_gid);
   if (!path.empty()) {
-    absl::StrAppendFormat(&text, ", and %s belongs to %s with mode %03o", ShownText(path), owner, info.st_mode & 0777u);
+    absl::StrAppendFormat(&text, ", and %s belongs to %s with mode %03o", ReadableText(path), owner,
+                          info.st_mode & 0777u);
   }
   if (!path.empty() && info.st_uid == ::geteuid()) return text + ". Correct that mode with chmod";
   absl::StrAppend(&text, ". Give this user access (for a data directory: chown -R ", OwnUserIds(), " DIRECTORY)");

@@ -7,11 +7,12 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "quorate/text.h"
+
 namespace quorate::cli {
 
-// Replaces invalid UTF-8, for which the JSON library would throw. Names and messages can hold any bytes.
 inline void WriteJson(std::ostream& out, const nlohmann::ordered_json& document) {
-  out << document.dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace) << '\n';
+  out << JsonText(document, 2) << '\n';
 }
 
 }  // namespace quorate::cli

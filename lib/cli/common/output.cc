@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "cli/common/checks.h"
 #include "cli/common/context.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -21,12 +22,12 @@ void PrintTable(std::ostream& out, const std::vector<std::vector<std::string>>& 
   std::vector<size_t> widths;
   for (const std::vector<std::string>& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], ShownText(row[i]).size());
+    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], ReadableText(row[i]).size());
   }
   for (const std::vector<std::string>& row : rows) {
     std::string line;
     for (size_t i = 0; i < row.size(); ++i) {
-      const std::string cell = ShownText(row[i]);
+      const std::string cell = ReadableText(row[i]);
       absl::StrAppend(&line, cell, std::string(widths[i] - cell.size(), ' '), "\t");
     }
     out << absl::StripTrailingAsciiWhitespace(line) << '\n';

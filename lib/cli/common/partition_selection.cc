@@ -12,8 +12,8 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "cli/common/context.h"
-#include "cli/common/text_input.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -29,8 +29,6 @@ bool IsNumber(const Json& entry, const char* key, int64_t min, int64_t max) {
   if (found->is_number_unsigned() && found->get<uint64_t>() > static_cast<uint64_t>(max)) return false;
   return found->get<int64_t>() >= min;
 }
-
-std::string ShownJson(const Json& value) { return value.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 // Finds the first error in a JSON text, using the SAX interface of nlohmann::json. Passing a callback to Json::parse
 // would be simpler, but parsing a list of objects would then take quadratic time.
@@ -81,9 +79,9 @@ class JsonChecker final : public nlohmann::json_sax<Json> {
 }  // namespace
 
 absl::StatusOr<Json> ParseJson(const std::string& text) {
-  const std::string decoded = DecodeText(text);
-  if (JsonChecker checker; !Json::sax_parse(decoded, &checker)) return Bad(checker.problem());
-  return Json::parse(decoded, nullptr, /*allow_exceptions=*/false);
+  if (const std::string problem = DescribeEncodingProblem(text); !problem.empty()) return Bad(problem);
+  if (JsonChecker checker; !Json::sax_parse(text, &checker)) return Bad(checker.problem());
+  return Json::parse(text, nullptr, /*allow_exceptions=*/false);
 }
 
 absl::StatusOr<std::vector<PartitionEntry>> ParsePartitionFile(const std::string& text, const std::string& path,
@@ -101,7 +99,7 @@ absl::StatusOr<std::vector<PartitionEntry>> ParsePartitionFile(const std::string
     return bad("has no list of partitions");
   }
   if (json.contains("version") && json["version"] != 1) {
-    return bad(absl::StrCat("has version ", ShownJson(json["version"]), ", but only version 1 is supported"));
+    return bad(absl::StrCat("has version ", JsonText(json["version"]), ", but only version 1 is supported"));
   }
   std::vector<PartitionEntry> entries;
   std::set<std::pair<std::string, int32_t>> seen;
@@ -110,7 +108,7 @@ absl::StatusOr<std::vector<PartitionEntry>> ParsePartitionFile(const std::string
                       IsNumber(entry, "partition", 0, INT32_MAX) &&
                       (!offsets || IsNumber(entry, "offset", -1, INT64_MAX));
     if (!good) {
-      return bad(absl::StrCat("has the entry ", ShownJson(entry), ", which needs a topic, a partition from 0 to ",
+      return bad(absl::StrCat("has the entry ", JsonText(entry), ", which needs a topic, a partition from 0 to ",
                               INT32_MAX, offsets ? absl::StrCat(", and an offset from -1 to ", INT64_MAX) : ""));
     }
     PartitionEntry& added = entries.emplace_back();

@@ -1,7 +1,7 @@
 // File: cli/common/text_input.h
 //
-// Reads text that may come from Windows. Such text may have CRLF line ends or a byte order mark. It may also be in
-// UTF-16, which PowerShell writes to files and pipes. Bytes in any other encoding are passed on unchanged.
+// Splits input into lines. It strips the line ends, Windows's too, and a leading byte order mark. All other bytes are
+// passed on unchanged.
 //
 //   LineReader lines(context.read_input);
 //   while (true) {
@@ -12,7 +12,6 @@
 #ifndef QUORATE_CLI_COMMON_TEXT_INPUT_H_
 #define QUORATE_CLI_COMMON_TEXT_INPUT_H_
 
-#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -22,26 +21,6 @@
 #include "absl/time/time.h"
 
 namespace quorate::cli {
-
-// Strips the byte order mark (BOM) from the input. If the BOM indicates UTF-16, also converts the text to UTF-8. The
-// input may arrive in chunks, and a chunk may end in the middle of a character.
-class TextDecoder {
- public:
-  void Add(absl::string_view bytes, std::string* text);
-  // Flushes the remaining bytes at the end of the input.
-  void End(std::string* text);
-
- private:
-  enum class Encoding { kUnknown, kBytes, kUtf16Little, kUtf16Big };
-  void AddUnit(uint16_t unit, std::string* text);
-
-  Encoding encoding_ = Encoding::kUnknown;
-  std::string waiting_;          // bytes that can't be decoded until more arrive
-  uint32_t high_surrogate_ = 0;  // the first half of an incomplete UTF-16 surrogate pair, or 0
-};
-
-// Decodes a whole file with a TextDecoder.
-std::string DecodeText(absl::string_view bytes);
 
 // Strips trailing commas and spaces from a list, because lists that scripts generate often end with a comma. Kafka's
 // tools ignore trailing commas too.
@@ -73,11 +52,11 @@ class LineReader {
   std::optional<std::string> Cut();
 
   const ReadInput read_;
-  TextDecoder decoder_;
-  std::string text_;  // decoded input; Next has already returned the part before index `begin_`
+  std::string text_;  // the input; Next has already returned the part before index `begin_`
   size_t begin_ = 0;
   size_t searched_ = 0;  // the search for the next line end resumes at this index of `text_`
   bool ended_ = false;
+  bool may_have_mark_ = true;  // until `text_` is long enough to tell whether it begins with a byte order mark
 };
 
 }  // namespace quorate::cli

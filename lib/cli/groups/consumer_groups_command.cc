@@ -24,6 +24,7 @@
 #include "cli/groups/consumer_groups.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -96,7 +97,7 @@ int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
     } else if (args.state) {
       rows.push_back({group.group, group.state});
     } else {
-      *context.out << ShownText(group.group) << '\n';
+      *context.out << ReadableText(group.group) << '\n';
     }
   }
   if (args.format == OutputFormat::kJson) {
@@ -172,7 +173,8 @@ int DescribeOne(const GroupsArgs& args, const Context& context, const GroupDescr
     return kExitOk;
   }
   context.out->flush();
-  if (const std::string remark = StateRemark(group); !remark.empty()) *context.err << '\n' << ShownText(remark) << '\n';
+  if (const std::string remark = StateRemark(group); !remark.empty())
+    *context.err << '\n' << ReadableText(remark) << '\n';
   if (args.members) {
     PrintMembers(*context.out, group, args.verbose);
   } else if (args.state) {
@@ -266,8 +268,8 @@ int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
       deleted.push_back(group);
     } else {
       failed.push_back(
-          ShownText(absl::StrCat("* Group '", group, "' could not be deleted due to: ", status.message(),
-                                 OutcomeOf(status) == Outcome::kUnknown ? ". It may still take effect" : "")));
+          ReadableText(absl::StrCat("* Group '", group, "' could not be deleted due to: ", status.message(),
+                                    OutcomeOf(status) == Outcome::kUnknown ? ". It may still take effect" : "")));
     }
   }
   if (!failed.empty()) {
@@ -281,7 +283,7 @@ int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
                  << (failed.empty() ? " groups (" : " groups were deleted successfully: ")
                  << absl::StrJoin(deleted, ", ",
                                   [](std::string* out, const std::string& name) {
-                                    absl::StrAppend(out, "'", ShownText(name), "'");
+                                    absl::StrAppend(out, "'", ReadableText(name), "'");
                                   })
                  << (failed.empty() ? ") was successful.\n" : "\n");
   }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "cli/common/context.h"
 #include "cli/groups/consumer_groups.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -60,7 +61,7 @@ void PrintWithDetails(std::ostream& out, std::vector<std::vector<std::string>> r
 
 void PrintColumns(std::ostream& out, std::vector<std::vector<std::string>> rows) {
   for (std::vector<std::string>& row : rows) {
-    for (std::string& cell : row) cell = ShownText(cell);
+    for (std::string& cell : row) cell = ReadableText(cell);
   }
   std::vector<size_t> widths;
   for (const std::vector<std::string>& row : rows) {
@@ -173,7 +174,7 @@ void PrintState(std::ostream& out, const GroupDescription& group, bool verbose) 
 void PrintShareOffsets(std::ostream& out, const std::string& group, const std::vector<ShareGroupOffset>& offsets,
                        bool verbose) {
   if (offsets.empty()) {
-    out << "\nShare group '" << ShownText(group) << "' has no offset information.\n";
+    out << "\nShare group '" << ReadableText(group) << "' has no offset information.\n";
     return;
   }
   std::vector<std::vector<std::string>> rows = {{"GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "START-OFFSET", "LAG"}};
@@ -187,7 +188,7 @@ void PrintShareOffsets(std::ostream& out, const std::string& group, const std::v
 
 void PrintShareMembers(std::ostream& out, const GroupDescription& group, bool verbose) {
   if (group.members.empty()) {
-    out << "\nShare group '" << ShownText(group.group) << "' has no members.\n";
+    out << "\nShare group '" << ReadableText(group.group) << "' has no members.\n";
     return;
   }
   std::vector<std::vector<std::string>> rows = {
@@ -215,7 +216,7 @@ std::string ShareOffsetsAsJson(const std::vector<ShareGroupOffset>& offsets) {
                         {"startOffset", OrNull(UnlessNegative(start.offset))},
                         {"lag", OrNull(UnlessNegative(lag))}});
   }
-  return list.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonText(list);
 }
 
 std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPosition>* positions) {
@@ -246,7 +247,7 @@ std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPo
     }
     json["offsets"] = std::move(offsets);
   }
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonText(json);
 }
 
 std::string StateRemark(const GroupDescription& group) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -19,10 +20,10 @@
 #include "cli/common/hidden_topics.h"
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
-#include "cli/common/text_input.h"
 #include "cli/groups/consumer_groups.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -68,9 +69,24 @@ bool IsHeader(const std::vector<std::string>& cells) {
          names(2, "partition") && names(1, "offset");
 }
 
-std::string Cell(const std::string& text) {
-  const bool is_plain =
-      text.find_first_of(",;\t\"\r\n") == std::string::npos && absl::StripAsciiWhitespace(text) == text;
+// Clients choose the names. A spreadsheet would run one that begins like a formula, and a terminal would obey its
+// control characters. Such a name is written after an apostrophe, the spreadsheets' mark of text, and with C's escapes.
+// So is a name that would otherwise read back as one of those.
+bool NeedsTextMark(absl::string_view name) {
+  const size_t first = name.find_first_not_of("' ");
+  if (first != absl::string_view::npos && absl::StrContains("=+-@", name[first])) return true;
+  return ReadableText(name) != name || (absl::StartsWith(name, "'") && absl::StrContains(name, '\\'));
+}
+
+std::string NameInCell(const std::string& cell) {
+  std::string name;
+  const bool is_marked = absl::StartsWith(cell, "'") && absl::CUnescape(cell.substr(1), &name) && NeedsTextMark(name);
+  return is_marked ? name : cell;
+}
+
+std::string Cell(const std::string& name) {
+  const std::string text = NeedsTextMark(name) ? "'" + absl::CEscape(name) : name;
+  const bool is_plain = text.find_first_of(",;\"") == std::string::npos && absl::StripAsciiWhitespace(text) == text;
   if (is_plain) return text;
   return absl::StrCat("\"", absl::StrReplaceAll(text, {{"\"", "\"\""}}), "\"");
 }
@@ -125,15 +141,18 @@ absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std:
                                              const std::optional<std::string>& group) {
   GroupOffsets groups;
   std::map<std::pair<std::string, TopicPartition>, int64_t> lines;  // line number of each (group, partition)
-  const std::string decoded = DecodeText(text);
+  if (const std::string problem = DescribeEncodingProblem(text); !problem.empty()) {
+    return Bad(absl::StrCat(path, ", ", problem));
+  }
   bool is_first = true;
   int64_t next_number = 1;
-  for (absl::string_view rest = decoded; !rest.empty();) {
+  for (absl::string_view rest = text; !rest.empty();) {
     const absl::string_view before = rest;
     auto [line, cells] = TakeRow(&rest);
     const int64_t number = next_number;
     next_number += std::count(before.begin(), before.end() - rest.size(), '\n');
     if (line.empty() || (std::exchange(is_first, false) && IsHeader(cells))) continue;
+    for (std::string& cell : cells) cell = NameInCell(cell);
     if (cells.size() == 3 && group) cells.insert(cells.begin(), *group);
     int32_t partition = 0;
     int64_t offset = 0;
@@ -161,8 +180,8 @@ std::string OffsetsAsCsv(const GroupOffsets& groups, bool named) {
   std::string csv;
   for (const auto& [group, offsets] : groups) {
     for (const auto& [partition, offset] : offsets) {
-      absl::StrAppend(&csv, named ? Cell(group) + "," : "", partition.topic, ",", partition.partition, ",", offset,
-                      "\n");
+      absl::StrAppend(&csv, named ? Cell(group) + "," : "", Cell(partition.topic), ",", partition.partition, ",",
+                      offset, "\n");
     }
   }
   return csv;
@@ -343,7 +362,7 @@ void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& p
     // Escape the group names only if the output is a terminal. Output that is redirected to a file must keep the exact
     // names, so that --from-file can read it back.
     GroupOffsets shown;
-    for (const auto& [group, offsets] : plans) shown[context.terminal ? ShownText(group) : group] = offsets;
+    for (const auto& [group, offsets] : plans) shown[context.terminal ? ReadableText(group) : group] = offsets;
     *context.out << OffsetsAsCsv(shown, args.groups.size() != 1);
     return;
   }
@@ -484,7 +503,7 @@ int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& a
     WriteJson(*context.out, Json{{"partitions", std::move(list)}});
   } else {
     if (good) {
-      *context.out << "Request succeeded for deleting offsets from group " << ShownText(group) << ".\n\n";
+      *context.out << "Request succeeded for deleting offsets from group " << ReadableText(group) << ".\n\n";
     } else {
       *context.out << "\nError: Encountered some partition-level error, see the follow-up details.\n\n";
     }

@@ -17,6 +17,7 @@
 #include "cli/migrate/names.h"
 #include "cli/migrate/source_cluster.h"
 #include "cli/migrate/target_cluster.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -82,7 +83,7 @@ void PrintMigration(const SourceCluster& source, bool dry_run, const Context& co
   if (!source.users.empty())
     out << "Kafka doesn't reveal passwords. Set new ones for these SCRAM users with quorate configs:\n";
   for (const ScramUserDescription& user : source.users) {
-    out << "  " << ShownText(user.name);
+    out << "  " << ReadableText(user.name);
     for (const auto& [mechanism, iterations] : user.iterations) out << ' ' << ScramMechanismName(mechanism);
     out << '\n';
   }

@@ -16,6 +16,7 @@
 #include "cli/common/output.h"
 #include "cli/common/partition_selection.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -56,9 +57,9 @@ int RunDeleteRecords(const DeleteArgs& args, const Context& context) {
     const bool good = result.status.ok();
     if (!good) exit_code = kExitFailure;
     if (human) {
-      *context.out << "partition: " << ShownText(ToText(result.partition)) << '\t'
+      *context.out << "partition: " << ReadableText(ToText(result.partition)) << '\t'
                    << (good ? absl::StrCat("low_watermark: ", result.offset)
-                            : absl::StrCat("error: ", ShownText(ErrorText(result.status))))
+                            : absl::StrCat("error: ", ReadableText(ErrorText(result.status))))
                    << '\n';
       continue;
     }

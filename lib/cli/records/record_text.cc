@@ -14,6 +14,7 @@
 #include "absl/strings/strip.h"
 #include "cli/common/context.h"
 #include "quorate/status.h"
+#include "quorate/text.h"
 #include "quorate/types.h"
 
 namespace quorate::cli {
@@ -105,10 +106,9 @@ void PutBytes(absl::string_view name, const std::optional<std::string>& bytes, J
     (*json)[key] = nullptr;
     return;
   }
-  try {
-    const std::string checked = Json(*bytes).dump();  // throws for invalid UTF-8
+  if (IsUtf8(*bytes)) {
     (*json)[key] = *bytes;
-  } catch (const Json::exception&) {
+  } else {
     (*json)[key + "Base64"] = absl::Base64Escape(*bytes);
   }
 }
@@ -223,7 +223,7 @@ absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& 
   if (record.value && !value) return Misfit(record, "value", record.value->size());
   PutBytes("key", key, &json);
   PutBytes("value", value, &json);
-  absl::StrAppend(out, json.dump(-1, ' ', false, Json::error_handler_t::replace), "\n");
+  absl::StrAppend(out, JsonText(json), "\n");
   return absl::OkStatus();
 }
 

@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "cli/common/context.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -53,7 +54,11 @@ std::string MeantName(absl::string_view name) {
 // Drops trailing line ends, as the startup scripts of Kafka's container images do.
 absl::StatusOr<std::string> ReadValueFile(FileSystem* files, const std::string& path) {
   absl::StatusOr<std::string> text = ReadFile(files, path);
-  if (text.ok()) text->erase(text->find_last_not_of("\r\n") + 1);
+  if (!text.ok()) return text;
+  if (const std::string problem = DescribeEncodingProblem(*text); !problem.empty()) {
+    return Bad(absl::StrCat(path, ", ", problem));
+  }
+  text->erase(text->find_last_not_of("\r\n") + 1);
   return text;
 }
 

@@ -19,6 +19,7 @@
 #include "cli/server/summarizing_log.h"
 #include "quorate/status.h"
 #include "quorate/test_cluster.h"
+#include "quorate/text.h"
 #include "quorate/version.h"
 
 namespace quorate::cli {
@@ -66,12 +67,12 @@ void PrintWelcome(const DevArgs& args, TestCluster& cluster, std::ostream& out) 
       << ". Ctrl-C stops it.\n\n"
       << "  bootstrap servers  " << servers << "\n"
       << "  status page        http://" << cluster.node(1)->http_endpoint().value_or(Endpoint()).Address() << "/\n"
-      << "  data               " << (args.directory.empty() ? "temporary; --dir keeps it" : ShownText(args.directory))
-      << "\n";
+      << "  data               "
+      << (args.directory.empty() ? "temporary; --dir keeps it" : ReadableText(args.directory)) << "\n";
   if (args.secure) {
     out << "  security           SASL_SSL with ACLs; use a file below to log in as the super user 'admin'\n"
-        << "  --command-config   " << ShownText(cluster.client_properties_file()) << "\n"
-        << "  kcat -F            " << ShownText(cluster.librdkafka_properties_file()) << "\n";
+        << "  --command-config   " << ReadableText(cluster.client_properties_file()) << "\n"
+        << "  kcat -F            " << ReadableText(cluster.librdkafka_properties_file()) << "\n";
   }
   out << std::flush;
 }

@@ -9,7 +9,6 @@
 #include <mutex>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 
 // From release 1.65 on, gRPC logs through Abseil, and has no hook of its own.
@@ -22,6 +21,7 @@
 #include "absl/log/log_entry.h"
 #include "absl/log/log_sink.h"
 #include "absl/log/log_sink_registry.h"
+#include "quorate/text.h"
 #endif
 
 namespace quorate::cli {
@@ -48,8 +48,8 @@ GrpcLogRoute& TheGrpcLogRoute() {
   }
   if (sink == nullptr) return;
   sink->Write(level, "grpc",
-              absl::StrCat("event=grpc_message source=", file.substr(file.rfind('/') + 1), ":", line, " text=\"",
-                           absl::CHexEscape(text.substr(0, kMessageBytesMax)), "\""));
+              absl::StrCat("event=grpc_message source=", file.substr(file.rfind('/') + 1), ":", line,
+                           " text=", QuotedText(text.substr(0, kMessageBytesMax))));
 }
 
 #ifdef QUORATE_GRPC_LOGS_THROUGH_ABSEIL

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -39,7 +40,7 @@ class SpdlogSink final : public LogSink {
   void WriteAnyLevel(LogLevel level, absl::string_view component, absl::string_view line) override {
     const size_t index = static_cast<size_t>(level);
     const std::string text =
-        absl::StrCat(for_journal_ ? kPriorities[index] : "", kNames[index], " [", component, "] ", line);
+        absl::StrCat(for_journal_ ? kPriorities[index] : "", kNames[index], " [", component, "] ", ReadableText(line));
     logger_.log(kLevels[index], spdlog::string_view_t(text));
   }
 

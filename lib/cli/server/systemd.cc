@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cli/common/context.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 
@@ -46,10 +47,10 @@ Systemd::~Systemd() {
 void Systemd::Status(absl::string_view text) {
   if (text == status_) return;
   status_ = std::string(text);
-  Send(absl::StrCat("STATUS=", ShownText(text)));
+  Send(absl::StrCat("STATUS=", ReadableText(text)));
 }
 
-void Systemd::Ready(absl::string_view text) { Send(absl::StrCat("READY=1\nSTATUS=", ShownText(text))); }
+void Systemd::Ready(absl::string_view text) { Send(absl::StrCat("READY=1\nSTATUS=", ReadableText(text))); }
 
 void Systemd::Stopping(absl::Duration limit) {
   Send(absl::StrCat("STOPPING=1\nSTATUS=handing over\nEXTEND_TIMEOUT_USEC=", absl::ToInt64Microseconds(limit)));

@@ -17,6 +17,7 @@
 #include "quorate/migration.h"
 #include "quorate/quorum_recovery.h"
 #include "quorate/storage_adapters.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
@@ -320,7 +321,8 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
 int RunMemberInspection(const std::vector<std::string>& paths, const Context& context) {
   const absl::StatusOr<std::vector<Survivor>> members = InspectMembers(paths, {}, context);
   if (!members.ok()) return Fail(context, members.status().message());
-  *context.out << "Cluster: " << ShownText(ReadClusterName(context.files, paths.front()).value_or("unknown")) << "\n\n";
+  *context.out << "Cluster: " << ReadableText(ReadClusterName(context.files, paths.front()).value_or("unknown"))
+               << "\n\n";
   PrintSurvivors(*members, *context.out);
   return kExitOk;
 }

@@ -254,8 +254,7 @@ std::string StatusJson(const Snapshot& snapshot, absl::string_view filter, absl:
                        {"level", snapshot.image->quorate_version()},
                        {"stale", snapshot.is_stale},
                        {"surveyProblem", Text(snapshot.survey_problem)}};
-  // By default, the library throws on invalid UTF-8.
-  return status.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonText(status);
 }
 
 }  // namespace quorate::http

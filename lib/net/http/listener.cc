@@ -17,6 +17,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
+#include "base/utf8.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
 #include "net/tls_context.h"
@@ -85,7 +86,7 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(ListenerOptions option
   } catch (const std::system_error& error) {
     return NoThreadError(error);
   }
-  absl::StatusOr<std::thread> thread = TryStartThread("quorate-http", [raw = listener.get()] { raw->Run(); });
+  absl::StatusOr<Thread> thread = TryStartThread("quorate-http", [raw = listener.get()] { raw->Run(); });
   if (!thread.ok()) return thread.status();
   listener->thread_ = *std::move(thread);
   return listener;
@@ -212,7 +213,7 @@ bool Listener::Handshake(Connection* connection) {
   if (options_.log_sink != nullptr && throttle_.Allow("", net::MonotonicNow())) {
     options_.log_sink->Write(
         LogLevel::kWarning, "net",
-        absl::StrCat("event=tls_handshake_failed port=", port_, " error=\"", step.status().message(), "\""));
+        absl::StrCat("event=tls_handshake_failed port=", port_, " error=", QuotedText(step.status().message())));
   }
   // The handshake has failed. If the listener closed the connection now, the client might lose the TLS alert or the
   // HTTP 400 response. So the listener keeps the connection open, and discards input until the client closes.

@@ -19,13 +19,13 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "base/platform.h"
+#include "base/threads.h"
 #include "net/http/responder.h"
 #include "net/log_throttle.h"
 #include "quorate/environment.h"
@@ -84,7 +84,7 @@ class Listener {
   std::atomic<bool> stopping_{false};
   std::atomic<size_t> queued_{0};  // requests that the worker has yet to finish
   std::unique_ptr<Executor> worker_;
-  std::thread thread_;
+  Thread thread_;
 
   // Only `thread_` uses the members below.
   std::list<std::shared_ptr<Connection>> connections_;  // oldest first

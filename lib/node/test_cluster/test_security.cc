@@ -8,10 +8,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "config/providers.h"
 #include "quorate/file_system.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorate/text.h"
 #include "security/sasl.h"
 
 namespace quorate::node {
@@ -52,8 +52,8 @@ absl::StatusOr<TestSecurity> TestSecurity::Open(SecurityProtocol protocol, const
 }
 
 absl::Status TestSecurity::LoadAuthority() {
-  authority_ = {config::ReadSecretFile(directory_ + "/ca.crt").value_or(""),
-                config::ReadSecretFile(directory_ + "/ca.key").value_or("")};
+  authority_ = {ReadTextFile(PosixFileSystem(), directory_ + "/ca.crt").value_or(""),
+                ReadTextFile(PosixFileSystem(), directory_ + "/ca.key").value_or("")};
   if (!authority_.certificate_pem.empty() && !authority_.key_pem.empty()) return absl::OkStatus();
   absl::StatusOr<TlsCertificate> made =
       MakeCertificateAuthority({.subject = "quorate development CA", .lifetime = kTestCertificateLifetime});
@@ -78,7 +78,7 @@ absl::Status TestSecurity::MakeIdentities(const std::string& host) {
   }
   if (!has_sasl_) return absl::OkStatus();
   const std::string path = directory_ + "/admin.password";
-  const std::string kept(absl::StripAsciiWhitespace(config::ReadSecretFile(path).value_or("")));
+  const std::string kept(absl::StripAsciiWhitespace(ReadTextFile(PosixFileSystem(), path).value_or("")));
   admin_.sasl = SaslOptions{SaslMechanism::kPlain, kAdminUser, kept.empty() ? RandomSecret() : kept};
   listener_.login = SaslOptions{SaslMechanism::kPlain, kNodeUser, RandomSecret()};
   listener_.sasl = SaslServerOptions{

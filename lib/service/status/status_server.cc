@@ -20,6 +20,7 @@ namespace {
 
 // CMake generates the included file, which holds member_page.html as a string literal.
 constexpr char kMemberPage[] =
+#include "base/utf8.h"
 #include "member_page.inc"
     ;
 
@@ -36,7 +37,7 @@ std::string WithProblems(PageJson status, const std::vector<HealthProblem>& prob
                                           {"remedy", problem.remedy},
                                           {"severity", std::string(ToString(problem.severity))}});
   }
-  return status.dump(-1, ' ', false, PageJson::error_handler_t::replace);
+  return JsonText(status);
 }
 
 std::string PageData(const QuorumNode& node, const std::string& cluster_name) {

@@ -246,7 +246,7 @@ TEST_CASE("Histograms are cumulative, and label values stay valid and distinct f
   INFO(text);
   CHECK(absl::StrContains(text, "flush_duration_seconds_bucket{le=\"+Inf\"} 3\n"));
   CHECK(absl::StrContains(text, R"(lag_records{group="a\"\\",topic="t"} 1)"));
-  CHECK(absl::StrContains(text, R"(lag_records{group="\\xff\\x0a#)"));
+  CHECK(absl::StrContains(text, R"(lag_records{group="\\xff\\n#)"));
 }
 
 TEST_CASE("The status page lists the groups with the most lag, and its filter can find any other group", "[http]") {
@@ -255,7 +255,7 @@ TEST_CASE("The status page lists the groups with the most lag, and its filter ca
     snapshot.groups.groups.push_back({.id = absl::StrCat("g", i, "."), .by_topic = {{"t", {{0, i}}}}});
   snapshot.groups.groups.push_back({.id = "\"\\\n\xff", .by_topic = {{"t", {{0, 1000}}}}});
   const std::string all = StatusJson(snapshot, "", "");
-  CHECK(absl::StrContains(all, R"("rows":[{"id":"\"\\\\x0a\\xff")"));
+  CHECK(absl::StrContains(all, R"("rows":[{"id":"\"\\\\n\\xff")"));
   CHECK(absl::StrContains(all, "g499."));
   CHECK_FALSE(absl::StrContains(all, "g7."));
   CHECK(absl::StrContains(StatusJson(snapshot, "g7.", ""), "g7."));

@@ -58,7 +58,7 @@ TEST_CASE("The status document has all its members in a fixed order, and escapes
   snapshot.metrics = {{.name = "quorate_produced_bytes_total", .samples = {{.value = 1e10}}}};
   CHECK(StatusJson(snapshot, "", "orders") ==
         absl::StrCat(
-            R"({"node":1,"cluster":"c","timeMs":1700000000000,"notReady":"no\\x0aleader","topicCount":1,)"
+            R"({"node":1,"cluster":"c","timeMs":1700000000000,"notReady":"no\\nleader","topicCount":1,)"
             R"("partitionCount":2,"problems":[{"kind":"k","message":"m","remedy":"r","severity":"error"}],)"
             R"("quorum":{"leader":1,"epoch":0,"highWatermark":0,"voters":[{"id":1,"state":"leader","lag":-1}]},)"
             R"("brokers":[{"id":1,"state":"running","address":"","rack":"Zürich \"A\"","leaders":2,"replicas":2,)"

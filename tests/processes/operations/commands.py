@@ -57,6 +57,22 @@ def state_without_group() -> None:
         node.expect(0, "readers", "consumer-groups", "--list")
 
 
+def names_stay_text() -> None:
+    """Clients choose the names. Python writes the surrogate as the byte 9b, which isn't UTF-8."""
+    shown = {"csi\u009b": "csi\\u009b", "flip\u202e": "flip\\u202e", "byte\udc9b": "byte\\x9b"}
+    with sole_node(FEW_PARTITIONS) as node:
+        node.tool("topics", "--create", "--topic", "jobs", "--partitions", 1)
+        for name in shown:
+            node.tool("consumer-groups", "--group", name, "--topic", "jobs", "--reset-offsets", "--to-earliest",
+                      "--execute")
+            node.tool("configs", "--alter", "--user", name, "--add-config", "producer_byte_rate=1000")
+        for command in (["consumer-groups", "--list"], ["configs", "--describe", "--entity-type", "groups"]):
+            table, document = node.tool(*command), node.tool(*command, "--output", "json")
+            require(all(name in table for name in shown.values()), f"a group is missing: {table}")
+            require("flip\\u202e" in document and "\u009b" not in document, f"a name isn't escaped: {document}")
+        require(all(name in node.log(1) for name in shown.values()), "the log shows the names otherwise")
+
+
 def issuer_is_down() -> None:
     with new_issuer() as issuer:
         issuer.check_login()
@@ -99,4 +115,4 @@ def advice_for_members() -> None:
 
 if __name__ == "__main__":
     run_cases(lag_of_deleted_records, state_without_group, issuer_is_down, hanging_on_one_broker,
-              advice_for_members)
+              advice_for_members, names_stay_text)

@@ -22,7 +22,7 @@ TEST_CASE("A record that needs a temporary file waits for a descriptor") {
   const rlimit none{0, usual.rlim_max};
   std::promise<std::string> verdict;
   REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
-  std::thread apply = StartThread("test", [&] {
+  Thread apply = StartThread("test", [&] {
     verdict.set_value(replica.Write(R"(
         WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 100)
         INSERT INTO t SELECT zeroblob(100000) || i FROM c ORDER BY -i)"));

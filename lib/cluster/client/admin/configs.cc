@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/utf8.h"
 #include "cluster/client/admin/calls.h"
 #include "cluster/client/admin/sorting.h"
 #include "cluster/client/errors.h"
@@ -75,7 +76,9 @@ absl::Status DescribeSome(ClusterClient& cluster, const Route& route, absl::Dura
     std::vector<ConfigResource> resources;
     for (size_t i = begin; i < end; ++i) resources.push_back((*all)[indexes[i]].resource);
     const auto attempt = [&](const Server& server) -> Results<ResourceDescription> {
-      if (!server.is_quorate) return DescribeAtKafka(cluster, server, resources);
+      // Protobuf carries only UTF-8, but a client may give its group any bytes as a name.
+      const bool has_bytes = !std::ranges::all_of(resources, IsUtf8, &ConfigResource::name);
+      if (!server.is_quorate || (has_bytes && server.speaks_kafka)) return DescribeAtKafka(cluster, server, resources);
       const std::string request = requests::EncodeDescribeConfigs(requests::ToRequest(resources));
       const auto response = Decoded(cluster.connections().CallMethod(server, requests::kDescribeConfigs, request),
                                     &requests::DecodeConfigs);
