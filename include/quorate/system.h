@@ -1,6 +1,6 @@
 // File: quorate/system.h
 //
-// The real world: CLOCK_MONOTONIC, the kernel's entropy, POSIX files, threads.
+// The real world: the steady clock, the kernel's entropy, POSIX files, threads.
 #ifndef QUORATE_SYSTEM_H_
 #define QUORATE_SYSTEM_H_
 

@@ -199,6 +199,8 @@ std::optional<Wakeup> OpenWakeup() {
   return descriptor < 0 ? std::nullopt : std::make_optional(Wakeup{descriptor, descriptor});
 }
 
+bool ReuseHidesListeners() { return false; }
+
 bool HasSendFile() { return true; }
 
 // sendfile can raise SIGPIPE, because it has no MSG_NOSIGNAL flag. The calling thread may be an application thread that
@@ -287,6 +289,8 @@ std::optional<Wakeup> OpenWakeup() {
   }
   return Wakeup{ends[0], ends[1]};
 }
+
+bool ReuseHidesListeners() { return true; }
 
 bool HasSendFile() { return false; }
 

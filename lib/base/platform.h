@@ -41,6 +41,13 @@ void DropCachedPages(int file, uint64_t length);
 // Asks the kernel to read a range of the file into the page cache, without waiting. Fallback: does nothing.
 void FetchPages(int file, uint64_t offset, uint64_t length);
 
+struct DiskSpace {
+  uint64_t total_bytes = 0;
+  uint64_t free_bytes = 0;  // for a user without privileges
+};
+// Calls statvfs. Fallback: statfs, because macOS's statvfs counts blocks in 32 bits, and so wraps at 16 TiB.
+int MeasureDisk(const char* path, DiskSpace* space);
+
 // Turns on O_DIRECT. Fails with EOPNOTSUPP unless the file is on ext4 or XFS and the kernel is Linux 5.8 or newer.
 // Other file systems are excluded because they can run out of space even when writing to a preallocated range.
 // It also fails for a file with data whose I/O would silently use the page cache. Fallback: ENOSYS.
@@ -96,6 +103,9 @@ void CloseWakeup(const Wakeup& wakeup);
 // that, so a program that another thread starts meanwhile may inherit the socket.
 int OpenSocket(int family, int type);
 int Accept(int socket, sockaddr* address, socklen_t* length);
+// Whether SO_REUSEADDR lets a socket bind 127.0.0.1 while another listens on 0.0.0.0 at that port, or the reverse.
+// Linux refuses that. Fallback: true.
+bool ReuseHidesListeners();
 // Returns the socket option TCP_KEEPIDLE. macOS: TCP_KEEPALIVE.
 int KeepAliveIdleOption();
 // Whether SendFile is available. If it isn't, the caller must read the file and send the bytes from memory.

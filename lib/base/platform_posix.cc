@@ -7,14 +7,21 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "base/platform.h"
 
 #ifdef __APPLE__
 #include <mach/mach.h>
+#endif
+#ifdef __linux__
+#include <sys/vfs.h>
+#else
+#include <sys/mount.h>
 #endif
 
 namespace quorate::platform {
@@ -31,6 +38,13 @@ int ReplaceDescriptor(int descriptor, int by) { return ::dup3(by, descriptor, O_
 
 void FetchPages(int file, uint64_t offset, uint64_t length) {
   ::posix_fadvise(file, static_cast<off_t>(offset), static_cast<off_t>(length), POSIX_FADV_WILLNEED);
+}
+
+int MeasureDisk(const char* path, DiskSpace* space) {
+  struct statvfs info = {};
+  if (::statvfs(path, &info) != 0) return -1;
+  *space = {uint64_t{info.f_blocks} * info.f_frsize, uint64_t{info.f_bavail} * info.f_frsize};
+  return 0;
 }
 
 void DiscardPendingSignal(int number) {
@@ -69,6 +83,16 @@ int ReplaceDescriptor(int descriptor, int by) {
 }
 
 void FetchPages(int, uint64_t, uint64_t) {}
+
+int MeasureDisk(const char* path, DiskSpace* space) {
+  struct statfs info = {};
+  if (::statfs(path, &info) != 0) return -1;
+  const auto unit = static_cast<uint64_t>(info.f_bsize);
+  // FreeBSD's count is negative while root uses the reserved blocks.
+  const int64_t available = std::max<int64_t>(static_cast<int64_t>(info.f_bavail), 0);
+  *space = {info.f_blocks * unit, static_cast<uint64_t>(available) * unit};
+  return 0;
+}
 
 void DiscardPendingSignal(int number) {
   sigset_t signals;

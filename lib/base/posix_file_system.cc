@@ -7,7 +7,6 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -561,16 +560,20 @@ absl::Status PosixFileSystemAdapter::SyncDirectory(const std::string& path) {
 }
 
 absl::StatusOr<uint64_t> PosixFileSystemAdapter::FreeBytes(const std::string& path) {
-  struct statvfs info;
-  if (RetryOnEintr([&] { return ::statvfs(path.c_str(), &info); }) != 0) return ErrnoError("statvfs", path, errno);
-  if (info.f_blocks == 0) return UINT64_MAX;  // ramfs and some FUSE file systems report no size, and aren't full
-  return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
+  platform::DiskSpace space;
+  if (RetryOnEintr([&] { return platform::MeasureDisk(path.c_str(), &space); }) != 0) {
+    return ErrnoError("statvfs", path, errno);
+  }
+  if (space.total_bytes == 0) return UINT64_MAX;  // ramfs and some FUSE file systems report no size, and aren't full
+  return space.free_bytes;
 }
 
 absl::StatusOr<uint64_t> PosixFileSystemAdapter::TotalBytes(const std::string& path) {
-  struct statvfs info;
-  if (RetryOnEintr([&] { return ::statvfs(path.c_str(), &info); }) != 0) return ErrnoError("statvfs", path, errno);
-  return static_cast<uint64_t>(info.f_blocks) * info.f_frsize;
+  platform::DiskSpace space;
+  if (RetryOnEintr([&] { return platform::MeasureDisk(path.c_str(), &space); }) != 0) {
+    return ErrnoError("statvfs", path, errno);
+  }
+  return space.total_bytes;
 }
 
 absl::Status PosixFileSystemAdapter::SyncAll(const std::string& directory) {

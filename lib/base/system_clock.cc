@@ -1,3 +1,4 @@
+#include <chrono>
 #include <ctime>
 
 #include "quorate/system.h"
@@ -7,10 +8,9 @@ namespace {
 
 class MonotonicClock final : public Clock {
  public:
+  // The timers of Asio and of condition variables go by this clock. On macOS, clock_gettime's monotonic clock differs.
   Instant Now() override {
-    timespec now{};
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return Instant::FromNanos(int64_t{now.tv_sec} * 1'000'000'000 + now.tv_nsec);
+    return Instant::FromNanos(std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count());
   }
   // absl::Now sometimes takes a lock, and Shard::HoldsLease promises none.
   absl::Time WallNow() override {

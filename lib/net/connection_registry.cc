@@ -1,7 +1,5 @@
 #include "net/connection_registry.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <tuple>
 #include <utility>
@@ -10,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/recent_problems.h"
 #include "net/monotonic.h"
+#include "net/sockets.h"
 
 namespace quorate::net {
 namespace {
@@ -144,10 +143,7 @@ void ConnectionRegistry::Sweep() {
   const MutexLock lock(mutex_);
   const Instant began = MonotonicNow();
   for (auto it = entries_.begin(); it != entries_.end();) {
-    struct stat info {};
-    const bool lives =
-        ::fstat(it->first, &info) == 0 && info.st_dev == it->second.device && info.st_ino == it->second.inode;
-    it = lives ? std::next(it) : Erase(it);
+    it = IdentityOfSocket(it->first) == it->second.identity ? std::next(it) : Erase(it);
   }
   sweeps_again_ = began + kSweepRest * (MonotonicNow() - began);
 }
@@ -204,10 +200,8 @@ int ConnectionRegistry::CountOf(const std::string& address) const {
 void ConnectionRegistry::Insert(int fd, Entry entry) {
   // The kernel may have reused the descriptor of a closed connection.
   if (const auto stale = entries_.find(fd); stale != entries_.end()) Erase(stale);
-  struct stat info {};
-  if (::fstat(fd, &info) != 0) return;
-  entry.device = info.st_dev;
-  entry.inode = info.st_ino;
+  entry.identity = IdentityOfSocket(fd);
+  if (entry.identity.empty()) return;
   Count(fd, entry, 1);
   entries_.emplace(fd, std::move(entry));
 }

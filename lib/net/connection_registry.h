@@ -9,8 +9,8 @@
 //
 // gRPC closes the descriptors that it was handed, and doesn't tell the accept loop. Watching a duplicate descriptor is
 // no solution: it would cost a second descriptor per connection, even when descriptors are scarce, and would keep the
-// socket open after gRPC has closed it. So the registry stores each connection's descriptor and socket inode. Two open
-// sockets never have the same inode, so fstat shows whether the descriptor still refers to the same socket.
+// socket open after gRPC has closed it. So the registry stores each connection's descriptor and IdentityOfSocket,
+// which shows whether the descriptor still refers to the same socket.
 //
 // Sweep makes this check for every connection. It runs before a limit applies to a new connection, and once a second.
 // Sweeping 1,000 connections takes about 0.2 ms, and there is no cost per message.
@@ -18,8 +18,6 @@
 // Thread-safe.
 #ifndef QUORATE_NET_CONNECTION_REGISTRY_H_
 #define QUORATE_NET_CONNECTION_REGISTRY_H_
-
-#include <sys/types.h>
 
 #include <atomic>
 #include <cstdint>
@@ -122,8 +120,7 @@ class ConnectionRegistry : public std::enable_shared_from_this<ConnectionRegistr
   friend class OverflowSlot;
 
   struct Entry {
-    dev_t device = 0;
-    ino_t inode = 0;
+    std::string identity = {};  // IdentityOfSocket
     std::string address = {};
     ConnectionCaps caps = {};
     std::optional<CallerKind> kind = CallerKind::kClient;  // nullopt in an overflow slot

@@ -8,14 +8,11 @@
 #include <chrono>
 
 #include "quorate/environment.h"
+#include "quorate/system.h"
 
 namespace quorate::net {
 
-inline Instant MonotonicNow() {
-  return Instant::FromNanos(
-      std::chrono::duration_cast<std::chrono::nanoseconds>(std::chrono::steady_clock::now().time_since_epoch())
-          .count());
-}
+inline Instant MonotonicNow() { return SystemClock()->Now(); }
 
 // The same moment for std::condition_variable::wait_until. Not for Instant::Infinite.
 inline std::chrono::steady_clock::time_point ToTimePoint(Instant when) {

@@ -1,15 +1,19 @@
 #include "net/sockets.h"
 
 #include <arpa/inet.h>
+#include <ifaddrs.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <memory>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/platform.h"
@@ -81,7 +85,70 @@ const in_addr* MappedIpv4(const sockaddr_in6* address) {
   return reinterpret_cast<const in_addr*>(&address->sin6_addr.s6_addr[12]);
 }
 
+bool IsWildcard(const Resolved& resolved) {
+  const std::string text = AddressOf(reinterpret_cast<const sockaddr*>(&resolved.address));
+  return text == "0.0.0.0" || text == "::";
+}
+
+// The addresses that a socket for `bind` would serve.
+std::vector<Resolved> CoveredAddresses(const Endpoint& bind) {
+  const absl::StatusOr<Resolved> resolved = ResolveForBind(bind);
+  if (!resolved.ok()) return {};
+  if (!IsWildcard(*resolved)) return {*resolved};
+  ifaddrs* list = nullptr;
+  if (::getifaddrs(&list) != 0) return {};
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(list, ::freeifaddrs);
+  std::vector<Resolved> covered;
+  for (const ifaddrs* it = list; it != nullptr; it = it->ifa_next) {
+    const int family = it->ifa_addr == nullptr ? AF_UNSPEC : it->ifa_addr->sa_family;
+    if (family != resolved->family && !(family == AF_INET && bind.host.empty())) continue;
+    Resolved& own = covered.emplace_back();
+    own.family = family;
+    own.length = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
+    std::memcpy(&own.address, it->ifa_addr, own.length);
+    if (family == AF_INET) {
+      reinterpret_cast<sockaddr_in*>(&own.address)->sin_port = htons(bind.port);
+    } else {
+      reinterpret_cast<sockaddr_in6*>(&own.address)->sin6_port = htons(bind.port);
+    }
+  }
+  return covered;
+}
+
+bool AcceptsConnections(const Resolved& own) {
+  constexpr int kPatienceMs = 100;  // this machine's kernel answers at once, unless a firewall drops the packet
+  const int fd = platform::OpenSocket(own.family, SOCK_STREAM);
+  if (fd < 0) return false;
+  if (::connect(fd, reinterpret_cast<const sockaddr*>(&own.address), own.length) != 0 && errno == EINPROGRESS) {
+    pollfd polled = {fd, POLLOUT, 0};
+    ::poll(&polled, 1, kPatienceMs);
+  }
+  const bool is_connected = !IdentityByAddresses(fd).empty();
+  ::close(fd);
+  return is_connected;
+}
+
 }  // namespace
+
+bool HasListener(const Endpoint& bind) { return std::ranges::any_of(CoveredAddresses(bind), AcceptsConnections); }
+
+std::string IdentityOfSocket(int fd) {
+  struct stat info = {};
+  if (::fstat(fd, &info) != 0) return "";
+  return info.st_ino == 0 ? IdentityByAddresses(fd) : absl::StrCat(info.st_dev, ":", info.st_ino);
+}
+
+std::string IdentityByAddresses(int fd) {
+  std::string identity;
+  for (const bool is_own : {true, false}) {
+    sockaddr_storage storage{};
+    auto* const address = reinterpret_cast<sockaddr*>(&storage);
+    socklen_t length = sizeof(storage);
+    if ((is_own ? ::getsockname(fd, address, &length) : ::getpeername(fd, address, &length)) != 0) return "";
+    absl::StrAppend(&identity, AddressOf(address), " ", PortOf(address), " ");
+  }
+  return identity;
+}
 
 absl::StatusOr<int> Bind(const Endpoint& bind) {
   absl::StatusOr<Resolved> resolved = ResolveForBind(bind);
@@ -103,6 +170,10 @@ absl::StatusOr<int> Bind(const Endpoint& bind) {
   // connections of an earlier process are in the way.
   const auto* const address = reinterpret_cast<const sockaddr*>(&resolved->address);
   if (::bind(fd, address, resolved->length) == 0) return fd;
+  if (errno == EADDRINUSE && platform::ReuseHidesListeners() && HasListener(bind)) {
+    ::close(fd);
+    return SocketError("listen on", bind, EADDRINUSE);
+  }
   ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   if (::bind(fd, address, resolved->length) != 0) {
     const int error = errno;

@@ -25,6 +25,15 @@ absl::StatusOr<int> Bind(const Endpoint& bind);
 // error message.
 absl::Status Listen(int fd, const Endpoint& bind);
 absl::StatusOr<uint16_t> LocalPort(int fd);
+// Whether a socket of this machine listens at `bind`. For a wildcard, it tries each address of the machine. It finds
+// out by connecting.
+bool HasListener(const Endpoint& bind);
+
+// Returns bytes that tell the socket behind `fd` from all other open ones, or nothing if `fd` is closed. They are its
+// inode. TCP sockets have none on macOS and FreeBSD, so there they are IdentityByAddresses.
+std::string IdentityOfSocket(int fd);
+// The connection's two addresses, or nothing if it isn't connected.
+std::string IdentityByAddresses(int fd);
 
 // Sets TCP_NODELAY, because requests are small. Also enables TCP keepalive after two idle minutes, to detect a peer
 // that vanishes silently.

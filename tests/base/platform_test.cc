@@ -3,6 +3,8 @@
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 
 #include <cerrno>
@@ -12,6 +14,7 @@
 #include <set>
 #include <thread>
 
+#include "base/threads.h"
 #include "support/catch.h"
 #include "support/extent.h"
 
@@ -37,6 +40,35 @@ TEST_CASE("Random numbers are available in a sandbox that refuses getrandom", "[
   }).join();
   if (!is_sandboxed) testing::ReportSkipped("a failing getrandom, because this kernel has no seccomp filters");
   CHECK(numbers.size() == 10);
+}
+
+TEST_CASE("A thread gets 8 MiB of stack where the system's default is smaller", "[base]") {
+  pthread_attr_t before, small;
+  REQUIRE((::pthread_getattr_default_np(&before) == 0 && ::pthread_attr_init(&small) == 0));
+  REQUIRE((::pthread_attr_setstacksize(&small, 512 << 10) == 0 && ::pthread_setattr_default_np(&small) == 0));
+  size_t bytes = 0;
+  StartThread("test", [&bytes] {
+    pthread_attr_t own;
+    if (::pthread_getattr_np(::pthread_self(), &own) != 0) return;
+    ::pthread_attr_getstacksize(&own, &bytes);
+    ::pthread_attr_destroy(&own);
+  }).join();
+  ::pthread_setattr_default_np(&before);
+  ::pthread_attr_destroy(&before);
+  ::pthread_attr_destroy(&small);
+  rlimit data{}, all{};
+  REQUIRE((::getrlimit(RLIMIT_DATA, &data) == 0 && ::getrlimit(RLIMIT_AS, &all) == 0));
+  const bool is_limited = data.rlim_cur != RLIM_INFINITY || all.rlim_cur != RLIM_INFINITY;
+  CHECK(bytes >= size_t{is_limited ? 2u : 8u} << 20);
+}
+
+TEST_CASE("A disk's size is the one that statvfs gives", "[base]") {
+  platform::DiskSpace space;
+  struct statvfs expected = {};
+  REQUIRE((platform::MeasureDisk("/", &space) == 0 && ::statvfs("/", &expected) == 0));
+  CHECK(space.total_bytes == uint64_t{expected.f_blocks} * expected.f_frsize);
+  CHECK(space.free_bytes <= space.total_bytes);
+  CHECK((platform::MeasureDisk("/no/such/folder", &space) == -1 && errno == ENOENT));
 }
 
 }  // namespace
