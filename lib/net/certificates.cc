@@ -48,17 +48,19 @@ std::vector<std::string> SplitSubject(absl::string_view subject) {
 
 absl::Status SetSubject(X509* certificate, absl::string_view subject) {
   const std::vector<std::string> parts = SplitSubject(subject);
+  const Owned<X509_NAME, X509_NAME_free> name(X509_NAME_new());
+  if (name == nullptr) return CantIssue(TakeOpenSslError());
   for (auto part = parts.rbegin(); part != parts.rend(); ++part) {
     const size_t equals = part->find('=');
     const std::string type(absl::StripAsciiWhitespace(part->substr(0, equals)));
     const std::string value = equals == std::string::npos ? "" : part->substr(equals + 1);
-    if (value.empty() || X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), type.c_str(), MBSTRING_UTF8,
-                                                    BytesOf(value), static_cast<int>(value.size()), -1, 0) != 1) {
+    if (value.empty() || X509_NAME_add_entry_by_txt(name.get(), type.c_str(), MBSTRING_UTF8, BytesOf(value),
+                                                    static_cast<int>(value.size()), -1, 0) != 1) {
       return CantIssue(absl::StrCat("the subject's part '", ShownSubject(*part),
                                     "' has an unknown type, or a value that is empty or too long"));
     }
   }
-  return absl::OkStatus();
+  return X509_set_subject_name(certificate, name.get()) == 1 ? absl::OkStatus() : CantIssue(TakeOpenSslError());
 }
 
 bool AddHosts(X509* certificate, const std::vector<std::string>& hosts) {
