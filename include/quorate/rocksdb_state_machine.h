@@ -69,6 +69,7 @@ class RocksDbStateMachine : public DiskStateMachine {
   // What RocksDB says that its memtables, table readers and block cache take. Any thread.
   [[nodiscard]] uint64_t MemoryBytes() const;
 
+  [[nodiscard]] DatabaseProgram DescribeDatabaseProgram() const override;
   absl::StatusOr<OpenedDatabase> Open() override;
   absl::Status Apply(absl::Span<const CommittedRecord> records) final;
   absl::Status Commit(absl::string_view note) override;

@@ -1,6 +1,7 @@
 #include "service/databases/rocksdb_folder.h"
 
 #include <rocksdb/convenience.h>
+#include <rocksdb/table.h>
 #include <rocksdb/utilities/options_util.h>
 #include <rocksdb/version.h>
 
@@ -13,10 +14,13 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "base/descriptor_wait.h"
 #include "base/file_modes.h"
 #include "base/last_copy.h"
 #include "quorate/system.h"
+#include "quorate/text.h"
 #include "storage/directory_hold.h"
 
 namespace quorate::rocks {
@@ -91,7 +95,8 @@ absl::StatusOr<Descriptors> DescribeFamilies(const Settings& settings, const std
   }
   if (std::ranges::find(names, kNote) == names.end()) names.emplace_back(kNote);
   Descriptors families;
-  for (const std::string& name : names) families.emplace_back(name, OptionsOf(settings, folder, name));
+  for (const std::string& name : names)
+    families.emplace_back(name, WithPortableTables(OptionsOf(settings, folder, name)));
   return families;
 }
 
@@ -179,6 +184,32 @@ absl::Status ReadCheckpoint(const Settings& settings, const std::string& checkpo
   return has_blobs ? ReadAllValues(**copy) : absl::OkStatus();
 }
 
+// An opening alone reads only some of the tables.
+absl::Status OpenAllTables(const Settings& settings, const std::string& folder) {
+  const absl::StatusOr<Descriptors> families = DescribeFamilies(settings, folder, /*is_new=*/false);
+  if (!families.ok()) return families.status();
+  const auto copy = OpenToRead(settings, folder, *families);
+  if (!copy.ok()) return copy.status();
+  rocksdb::Status status;
+  for (const auto& [name, family] : (*copy)->families) {
+    rocksdb::TablePropertiesCollection unused;
+    if (status.ok()) status = (*copy)->db->GetPropertiesOfAllTables(family, &unused);
+  }
+  return FromRocks(status);
+}
+
+// RocksDB notes its release in each options file.
+std::string ReleaseThatWrote(const std::string& folder) {
+  std::string name;
+  if (!rocksdb::GetLatestOptionsFileName(folder, rocksdb::Env::Default(), &name).ok()) name = "OPTIONS";
+  const std::string options = ReadTextFile(PosixFileSystem(), absl::StrCat(folder, "/", name)).value_or("");
+  for (absl::string_view line : absl::StrSplit(options, '\n')) {
+    line = absl::StripAsciiWhitespace(line);
+    if (absl::ConsumePrefix(&line, "rocksdb_version=")) return absl::StrCat("RocksDB ", line);
+  }
+  return "an unknown RocksDB";
+}
+
 // Each name begins with a slash.
 std::vector<std::string> LiveFiles(rocksdb::DB& db) {
   std::vector<std::string> names;
@@ -193,6 +224,18 @@ absl::Status FromRocks(const rocksdb::Status& status) {
   if (status.ok()) return absl::OkStatus();
   return {status.IsCorruption() ? absl::StatusCode::kDataLoss : absl::StatusCode::kInternal,
           "RocksDB: " + status.ToString()};
+}
+
+rocksdb::ColumnFamilyOptions WithPortableTables(rocksdb::ColumnFamilyOptions options) {
+  constexpr uint32_t kTableFormatMax = 5;
+  const rocksdb::TableFactory* const factory = options.table_factory.get();
+  const auto* const given = factory == nullptr ? nullptr : factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+  if (given == nullptr || given->format_version <= kTableFormatMax) return options;
+  // The application may use its factory for other databases too. The copy shares its cache.
+  rocksdb::BlockBasedTableOptions tables = *given;
+  tables.format_version = kTableFormatMax;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+  return options;
 }
 
 OpenFolder::~OpenFolder() {
@@ -229,7 +272,14 @@ absl::StatusOr<std::unique_ptr<OpenFolder>> OpenLiveFolder(const Settings& setti
 }
 
 // The rename is the atomic step, and FinishInstall does the rest.
-absl::Status InstallFolder(const std::string& checkpoint, const std::string& directory) {
+absl::Status InstallFolder(const Settings& settings, const std::string& checkpoint, const std::string& directory) {
+  if (const absl::Status opened = OpenAllTables(settings, checkpoint); !opened.ok()) {
+    return absl::FailedPreconditionError(absl::StrCat("RocksDB ", rocksdb::GetRocksVersionAsString(),
+                                                      " can't open the copy from ", ReleaseThatWrote(checkpoint),
+                                                      ", so the database stays as it is. Start this member with the "
+                                                      "other members' RocksDB and options. The cause is ",
+                                                      opened.message()));
+  }
   FileSystem* const files = PosixFileSystem();
   const std::string partial = directory + kPartial;
   const absl::StatusOr<std::vector<std::string>> names = files->List(checkpoint);

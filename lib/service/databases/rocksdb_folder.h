@@ -28,6 +28,9 @@ struct Settings {
   std::map<std::string, rocksdb::ColumnFamilyOptions, std::less<>> families;
 };
 
+// Makes the family write tables that every RocksDB from 6.6 on can read, because members exchange their files.
+rocksdb::ColumnFamilyOptions WithPortableTables(rocksdb::ColumnFamilyOptions options);
+
 using Families = std::map<std::string, rocksdb::ColumnFamilyHandle*, std::less<>>;
 
 struct OpenFolder {
@@ -43,8 +46,9 @@ using HasGap = absl::FunctionRef<bool(const OpenFolder&)>;
 // follow a gap in the commits.
 absl::StatusOr<std::unique_ptr<OpenFolder>> OpenLiveFolder(const Settings& settings, const std::string& directory,
                                                            HasGap has_gap);
-// Makes the next OpenLiveFolder open `checkpoint`, atomically and durably.
-absl::Status InstallFolder(const std::string& checkpoint, const std::string& directory);
+// Makes the next OpenLiveFolder open `checkpoint`, atomically and durably. Changes nothing if this RocksDB can't open
+// it.
+absl::Status InstallFolder(const Settings& settings, const std::string& checkpoint, const std::string& directory);
 // Fails if a file is gone that the next start needs. RocksDB itself keeps using the files that it has open.
 absl::Status CheckFilesExist(rocksdb::DB& db);
 // Reads all of a checkpoint, because links and copies take damage along. DataLoss: its database is damaged.

@@ -2,6 +2,7 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/utilities/checkpoint.h>
+#include <rocksdb/version.h>
 
 #include <atomic>
 #include <utility>
@@ -132,8 +133,9 @@ struct RocksDbStateMachine::State {
     absl::StatusOr<rocksdb::ColumnFamilyHandle*> family = Find(name);
     if (!family.ok() || *family != nullptr) return family;
     const auto given = settings.families.find(name);
-    const rocksdb::Status made = folder->db->CreateColumnFamily(
-        given == settings.families.end() ? rocksdb::ColumnFamilyOptions() : given->second, std::string(name), &*family);
+    const rocksdb::ColumnFamilyOptions options =
+        rocks::WithPortableTables(given == settings.families.end() ? rocksdb::ColumnFamilyOptions() : given->second);
+    const rocksdb::Status made = folder->db->CreateColumnFamily(options, std::string(name), &*family);
     if (*family != nullptr) folder->families.emplace(std::string(name), *family);
     if (!made.ok()) return fault = FromRocks(made);
     return family;
@@ -320,6 +322,10 @@ void RocksDbStateMachine::RevokeDatabaseViews(const absl::Status& cause) { state
 
 // ---- The node's calls ----
 
+DatabaseProgram RocksDbStateMachine::DescribeDatabaseProgram() const {
+  return {.release = "RocksDB " + rocksdb::GetRocksVersionAsString()};
+}
+
 absl::StatusOr<OpenedDatabase> RocksDbStateMachine::Open() {
   state_->Replace(nullptr);
   absl::StatusOr<std::unique_ptr<rocks::OpenFolder>> opened =
@@ -411,7 +417,7 @@ void RocksDbStateMachine::Checkpoint(const std::string& directory, Done done) {
 
 absl::Status RocksDbStateMachine::Install(const std::string& directory) {
   RevokeDatabaseViews(databases::ViewWasReplaced());
-  return rocks::InstallFolder(directory, directory_);
+  return rocks::InstallFolder(state_->settings, directory, directory_);
 }
 
 }  // namespace quorate

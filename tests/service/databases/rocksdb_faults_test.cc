@@ -1,6 +1,8 @@
 // Tests RocksDbStateMachine with lost and damaged files, unusual options, and the databases of other programs.
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
+#include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <atomic>
@@ -17,6 +19,9 @@
 
 namespace quorate::databases_test {
 namespace {
+
+// A table ends with its format, as 4 bytes, and a magic number of 8.
+constexpr std::streamoff kRocksFormatFromEnd = 12;
 
 // Oldest first.
 std::vector<std::string> RocksFiles(const std::string& folder, absl::string_view part) {
@@ -298,6 +303,58 @@ TEST_CASE("Notes shrink after 3,800 clients have left, and each client's write s
   }
   Noted marks(root / "state");
   write_all(*OpenSoleMember(&marks, root / "quorum")->node());
+}
+
+TEST_CASE("Every family of a RocksDB writes tables that an older release can read") {
+  struct Marks : RocksMarks {
+    using RocksDbStateMachine::PutIn;
+    using RocksMarks::RocksMarks;
+  };
+  rocksdb::BlockBasedTableOptions newer;
+  newer.format_version = 6;
+  rocksdb::Options options;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(newer));
+  const testing::TempDir root;
+  for (int start = 0; start < 2; ++start) {
+    Marks marks(root.path(), options, {{"described", rocksdb::ColumnFamilyOptions(options)}});
+    REQUIRE(marks.Open().status() == absl::OkStatus());
+    REQUIRE((marks.PutIn("described", "k", "v").ok() && marks.PutIn("other", "k", "v").ok()));
+    CommitRocksMark(marks);
+    CHECK(marks.DescribeDatabaseProgram().release == "RocksDB " + rocksdb::GetRocksVersionAsString());
+  }
+  const std::vector<std::string> tables = RocksFiles(root / "db", ".sst");
+  CHECK(tables.size() == 4);  // the second Open has flushed three families and the note's
+  for (const std::string& table : tables) {
+    CHECK(std::ifstream(table).seekg(-kRocksFormatFromEnd, std::ios::end).get() == 5);
+  }
+  CHECK(options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->format_version == 6);
+}
+
+TEST_CASE("A copy that this RocksDB can't open replaces nothing, and the error names both releases") {
+  const testing::TempDir root;
+  {
+    // More tables than RocksDB reads when it opens a database.
+    rocksdb::Options uncompacted;
+    uncompacted.disable_auto_compactions = true;
+    RocksMarks sender(root / "sender", uncompacted);
+    for (int table = 0; table < 20; ++table) {
+      REQUIRE(sender.Open().ok());
+      CommitRocksMark(sender);
+    }
+    REQUIRE(sender.Open().ok());
+  }
+  const std::vector<std::string> tables = RocksFiles(root / "sender/db", ".sst");
+  const std::string table = GENERATE(true, false) ? tables.front() : tables.back();
+  std::fstream(table).seekp(-kRocksFormatFromEnd, std::ios::end).put(99);
+  std::ofstream(root / "sender/db/OPTIONS-999999") << "[Version]\n  rocksdb_version=99.1.0\n";
+
+  RocksMarks marks(root / "receiver");
+  REQUIRE(marks.Open().ok());
+  CommitRocksMark(marks);
+  const std::string refusal(marks.Install(root / "sender/db").message());
+  INFO(refusal);
+  CHECK(absl::StrContains(refusal, rocksdb::GetRocksVersionAsString() + " can't open the copy from RocksDB 99.1.0"));
+  CHECK(marks.Open().value_or(OpenedDatabase()).note == "|");
 }
 
 }  // namespace
