@@ -56,7 +56,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Headers and libraries to embed a Raft 
 # protobuf-compiler-grpc is listed because gRPC's CMake package fails to load without gRPC's compiler plugins.
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   pkgconf libabsl-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc zlib1g-dev libsnappy-dev
-  liblz4-dev libzstd-dev libre2-dev libssl-dev libjansson-dev)
+  liblz4-dev libzstd-dev libre2-dev libssl-dev libjansson-dev libcurl4-openssl-dev)
 if(QUORATE_ISAL)
   string(APPEND CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS ", libisal-dev")
 endif()

@@ -460,6 +460,19 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewClientSession(const s
   return session;
 }
 
+absl::Status TlsContext::ConfigureClient(SSL_CTX* context) {
+  const auto loaded = Current();
+  if (!loaded.ok()) return loaded.status();
+  const ClearsOpenSslErrors clears;
+  // This store takes precedence over the context's usual one, to which the library may still add authorities.
+  if (SSL_CTX_set1_verify_cert_store(context, SSL_CTX_get_cert_store((*loaded)->context.get())) != 1) {
+    return BadTlsOptions(absl::StrCat("OpenSSL refuses the trust store: ", TakeOpenSslError()));
+  }
+  const absl::Status set = SetProtocol(context, options());
+  const KeyAndChain* const own = (*loaded)->own.client;
+  return set.ok() && own != nullptr ? SetKey(context, *own) : set;
+}
+
 // ---- Reloading -----------------------------------------------------------------------------------------------
 
 absl::Status TlsContext::CheckReload(const TlsOptions& options) const {

@@ -22,6 +22,8 @@
 #include "quorate/log_sink.h"
 #include "quorate/tls.h"
 
+struct ssl_ctx_st;
+
 namespace quorate::net {
 
 class TlsSession;
@@ -48,6 +50,9 @@ class TlsContext {
   // If `http2` is true, the session negotiates "h2" through ALPN. `host` is the name or address that was dialled.
   absl::StatusOr<std::shared_ptr<TlsSession>> NewServerSession(bool http2);
   absl::StatusOr<std::shared_ptr<TlsSession>> NewClientSession(const std::string& host, bool http2);
+  // Gives another library's new client context these versions, suites, trust store and key. That library must check
+  // the host's name.
+  absl::Status ConfigureClient(ssl_ctx_st* context);
 
   // Loads the keys and certificates of `options`. Pass the current options to reread the same files. A failed reload
   // changes nothing. Reload refuses a new certificate that has expired. It also refuses a certificate that changes the

@@ -13,7 +13,6 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "base/endpoint_text.h"
 #include "base/percent_encoding.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -161,35 +160,17 @@ bool IsBearerToken(absl::string_view text) {
   return !text.empty() && text.size() <= kTokenBytesMax && std::ranges::all_of(text, is_allowed);
 }
 
-absl::StatusOr<IssuerUrl> ParseIssuerUrl(absl::string_view text) {
-  using Scheme = IssuerUrl::Scheme;
-  const auto take = [&text](absl::string_view prefix) {
-    if (!absl::StartsWithIgnoreCase(text, prefix)) return false;
-    text.remove_prefix(prefix.size());
+std::optional<std::string> PathOfFileUrl(absl::string_view url) {
+  const auto take = [&url](absl::string_view prefix) {
+    if (!absl::StartsWithIgnoreCase(url, prefix)) return false;
+    url.remove_prefix(prefix.size());
     return true;
   };
-  if (std::ranges::any_of(text, absl::ascii_iscntrl)) return BadOAuthOption("has a control character");
-  if (take("file:")) {
-    const bool has_host = take("//");
-    if (has_host) take("localhost");
-    if (text.empty() || (has_host && text.front() != '/')) return BadOAuthOption("must name a file as file:/PATH");
-    return IssuerUrl{.scheme = Scheme::kFile, .path = PercentDecoded(text)};
-  }
-  IssuerUrl url{.scheme = take("https://") ? Scheme::kHttps : Scheme::kHttp};
-  if (url.scheme == Scheme::kHttp && !take("http://"))
-    return BadOAuthOption("must begin with https://, http:// or file:");
-  if (!std::ranges::all_of(text, absl::ascii_isgraph)) return BadOAuthOption("has a character that must be %-encoded");
-  text = text.substr(0, text.find('#'));
-  url.authority = std::string(text.substr(0, text.find_first_of("/?")));
-  text.remove_prefix(url.authority.size());
-  url.path = absl::StrCat(absl::StartsWith(text, "/") ? "" : "/", text);
-  if (absl::StrContains(url.authority, '@')) return BadOAuthOption("must not have a user or a password");
-  const bool has_port = absl::StrContains(url.authority, ':') && !absl::EndsWith(url.authority, "]");
-  const char* const port = has_port ? "" : url.scheme == Scheme::kHttps ? ":443" : ":80";
-  absl::StatusOr<Endpoint> server = ParseAddress(absl::StrCat(url.authority, port), false);
-  if (!server.ok()) return BadOAuthOption("has no valid host and port");
-  url.server = *std::move(server);
-  return url;
+  if (!take("file:")) return std::nullopt;
+  const bool has_host = take("//");
+  if (has_host) take("localhost");
+  if (url.empty() || (has_host && url.front() != '/')) return std::nullopt;
+  return PercentDecoded(url);
 }
 
 absl::Status CheckOAuthEndpoint(const OAuthEndpoint& endpoint) {
@@ -198,14 +179,22 @@ absl::Status CheckOAuthEndpoint(const OAuthEndpoint& endpoint) {
   if (!is_finite || std::min({endpoint.timeout, endpoint.backoff_min, endpoint.backoff_max}) <= absl::ZeroDuration()) {
     return BadOAuthOption("needs a positive, finite timeout and positive backoffs");
   }
-  return ParseIssuerUrl(endpoint.url).status();
+  const std::string& url = endpoint.url;
+  if (std::ranges::any_of(url, absl::ascii_iscntrl)) return BadOAuthOption("has a control character");
+  const bool is_http = absl::StartsWithIgnoreCase(url, "https://") || absl::StartsWithIgnoreCase(url, "http://");
+  // Messages show the URL, and would show the password with it.
+  if (is_http && url.find('@') < url.find_first_of("/?#", url.find("//") + 2)) {
+    return BadOAuthOption("must not have a user or a password");
+  }
+  if (is_http || PathOfFileUrl(url).has_value()) return absl::OkStatus();
+  return BadOAuthOption("must begin with https://, http:// or file:, and name a file as file:/PATH");
 }
 
 absl::Status CheckOAuthLogin(const OAuthLoginOptions& options) {
   if (const absl::Status bad = CheckOAuthEndpoint(options.token_endpoint); !bad.ok()) {
     return BadOAuthOption(absl::StrCat("sasl.oauthbearer.token.endpoint.url ", bad.message()));
   }
-  const bool is_file = ParseIssuerUrl(options.token_endpoint.url)->scheme == IssuerUrl::Scheme::kFile;
+  const bool is_file = PathOfFileUrl(options.token_endpoint.url).has_value();
   if (!is_file && (options.client_id.empty() || options.client_secret.empty())) {
     return BadOAuthOption("OAUTHBEARER needs sasl.oauthbearer.client.credentials.client.id and .client.secret");
   }

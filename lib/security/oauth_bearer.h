@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -71,17 +72,11 @@ std::unique_ptr<SaslClient> NewBearerClient(const OAuthLoginOptions& options);
 // Whether `text` has the syntax and the size of a token.
 [[nodiscard]] bool IsBearerToken(absl::string_view text);
 
-struct IssuerUrl {
-  enum class Scheme : uint8_t { kFile, kHttp, kHttps };
-  Scheme scheme = Scheme::kFile;
-  Endpoint server = {};
-  std::string authority = {};  // the host, and the port if the URL has one
-  std::string path = {};       // a file's path, or the target of a request with its query
-};
-// An error is a half-sentence that can follow the name of a key. It doesn't quote the URL.
-absl::StatusOr<IssuerUrl> ParseIssuerUrl(absl::string_view text);
+// Returns the path that a file: URL names, or nullopt if `url` is none.
+std::optional<std::string> PathOfFileUrl(absl::string_view url);
 
-// Checks the URL and the durations. Errors are those of ParseIssuerUrl.
+// Checks the durations and the URL's scheme. oauth::IssuerClient parses the rest, because only that library may link
+// libcurl. An error is a half-sentence that can follow the name of a key. It doesn't quote the URL.
 absl::Status CheckOAuthEndpoint(const OAuthEndpoint& endpoint);
 absl::Status CheckOAuthLogin(const OAuthLoginOptions& options);
 

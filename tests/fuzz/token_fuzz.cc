@@ -59,6 +59,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   fuzz::Promise(!claimed.ok() || (!claimed->user.empty() && claimed->lifetime > absl::ZeroDuration()),
                 "claims passed without a user or a lifetime");
   oauth::KeySet::Parse(text).IgnoreError();
-  security::ParseIssuerUrl(text).IgnoreError();
+  security::CheckOAuthEndpoint({.url = std::string(text)}).IgnoreError();
   return 0;
 }

@@ -74,7 +74,7 @@ if(QUORATE_GRPC)
   foreach(example partitioned_workers sharded_kv sharded_store)
     list(APPEND projects ${PROJECT_SOURCE_DIR}/examples/${example})
   endforeach()
-  run_stranger(partitioned_workers together partitioned_workers ARGUMENTS=--help MUST_NOT_NEED=grpc|snappy|lz4|cjose|jansson)
+  run_stranger(partitioned_workers together partitioned_workers ARGUMENTS=--help MUST_NOT_NEED=grpc|snappy|lz4|cjose|jansson|curl)
   run_stranger(sharded_kv together sharded_kv ARGUMENTS=--help)
   # Only built: example_custom_adapters runs the same program.
   find_package(SQLite3 QUIET)

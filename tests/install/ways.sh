@@ -108,7 +108,7 @@ use_conda() {
   local prefix=$top/conda
   [[ -d $prefix ]] || step "creating a conda environment" micromamba create -y -p "$prefix" -c conda-forge \
     --override-channels gxx_linux-64 pkg-config libabseil libprotobuf libgrpc isa-l zlib snappy lz4-c zstd re2 openssl asio nlohmann_json libboost-headers jansson \
-    utfcpp
+    utfcpp libcurl
   common+=(-DQUORATE_CJOSE=OFF) # conda-forge has no cjose
   # The conda environment isn't activated, so the linker and the loader need these flags to find conda's libraries.
   export LDFLAGS="-Wl,-rpath,$prefix/lib -Wl,-rpath-link,$prefix/lib"

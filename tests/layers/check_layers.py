@@ -21,12 +21,12 @@ LIB = Path(__file__).resolve().parents[2] / "lib"
 CLUSTER_LIBRARIES = [f"^quorate::{name}$" for name in ("wire_core", "config", "metadata", "controller", "partition")]
 BROKER_LIBRARIES = [
     *(f"^quorate::{name}$" for name in ("journal", "groups", "transactions", "shares", "broker", "wire", "oauth")),
-    "gRPC::", "LIBSNAPPY", "LIBLZ4", "LIBZSTD", "LIBJANSSON",
+    "gRPC::", "LIBSNAPPY", "LIBLZ4", "LIBZSTD", "LIBJANSSON", "LIBCURL",
 ]
 BROKER_HEADERS = ["^broker/", "^transport/grpc_"]
 # These are mangled names. zlib's deflate is allowed, because it compresses the status page.
 BROKER_SYMBOLS = ["7quorate7journal", "7quorate6groups", "7quorate12transactions", "7quorate6shares", "7quorate5oauth",
-                  "^_ZN4grpc", "^_ZN6snappy", "^LZ4F_", "^ZSTD_", "^inflate", "^json_"]
+                  "^_ZN4grpc", "^_ZN6snappy", "^LZ4F_", "^ZSTD_", "^inflate", "^json_", "^curl_"]
 TEST_CLUSTER_SYMBOLS = ["11TestCluster", "13ClusterFaults"]
 
 

@@ -20,8 +20,6 @@ struct ReleaseJson {
 };
 using Json = std::unique_ptr<json_t, ReleaseJson>;
 
-inline constexpr absl::string_view kByteOrderMark = "\xef\xbb\xbf";
-
 // Returns null unless `text` is one object. An object that repeats a name is refused, because parsers disagree on which
 // value counts.
 inline Json ParseObject(absl::string_view text) {

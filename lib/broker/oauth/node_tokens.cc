@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/endpoint_text.h"
+#include "broker/oauth/issuer_client.h"
 #include "broker/oauth/key_ring.h"
 #include "broker/oauth/token_fetcher.h"
 #include "quorate/status.h"
@@ -15,10 +16,9 @@ namespace quorate::node {
 namespace {
 
 bool IsOpenToTheNetwork(const OAuthEndpoint& endpoint) {
-  const absl::StatusOr<security::IssuerUrl> url = security::ParseIssuerUrl(endpoint.url);
-  if (!url.ok() || url->scheme != security::IssuerUrl::Scheme::kHttp) return false;
-  const std::string& host = url->server.host;
-  return host != "localhost" && host != "::1" && !(absl::StartsWith(host, "127.") && IsIpv4Literal(host));
+  if (!absl::StartsWithIgnoreCase(endpoint.url, "http:")) return false;
+  const std::string host = oauth::HostOfUrl(endpoint.url).value_or("");
+  return host != "localhost" && host != "[::1]" && !(absl::StartsWith(host, "127.") && IsIpv4Literal(host));
 }
 
 void WarnOfOAuthRisk(LogSink& sink, const std::string& listener, absl::string_view effect) {
@@ -45,10 +45,7 @@ absl::Status StartSource(const std::string& listener, const NodeDependencies& de
   if (IsOpenToTheNetwork(login->token_endpoint)) {
     WarnOfOAuthRisk(*dependencies.log_sink, listener, "the client secret goes to the issuer without TLS");
   }
-  const bool uses_tls = absl::StartsWithIgnoreCase(login->token_endpoint.url, "https:");
-  if (absl::Status bad = uses_tls ? ValidateTlsOptions(login->token_endpoint.tls) : absl::OkStatus(); !bad.ok()) {
-    return bad;
-  }
+  if (absl::Status bad = oauth::IssuerClient(login->token_endpoint).status(); !bad.ok()) return bad;
   login->source = oauth::StartTokenSource(*login, dependencies.log_sink);
   return absl::OkStatus();
 }

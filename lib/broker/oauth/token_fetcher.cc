@@ -83,9 +83,8 @@ absl::StatusOr<OAuthToken> RequestToken(IssuerClient& issuer, const OAuthLoginOp
     return failed(status < 500 && status != 408 && status != 429, RefusalOf(*document));
   }
   const Json json = issuer.reads_file() ? nullptr : ParseObject(document->body);
-  const absl::string_view value = issuer.reads_file()
-                                      ? absl::StripAsciiWhitespace(absl::StripPrefix(document->body, kByteOrderMark))
-                                      : TextAt(json.get(), "access_token");
+  const absl::string_view value =
+      issuer.reads_file() ? absl::StripAsciiWhitespace(document->body) : TextAt(json.get(), "access_token");
   if (!security::IsBearerToken(value)) return failed(true, "it delivers no bearer token of at most 64 KiB");
   // The response's lifetime comes first, because it holds even if this machine's clock is wrong.
   const std::optional<absl::Duration> lifetime = LifetimeIn(json.get());

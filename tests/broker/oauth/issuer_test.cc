@@ -1,9 +1,12 @@
 // Tests logins with tokens on a Kafka port, and the fetches of keys and tokens from a scripted issuer on loopback.
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
+#include <cstdlib>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -335,6 +338,43 @@ TEST_CASE("An HTTPS issuer needs a trusted certificate for its name", "[oauth]")
   CHECK((fetch("localhost", authority).value_or(IssuerClient::Document()).body == body));
   CHECK(absl::StrContains(fetch("127.0.0.1", authority).status().message(), "certificate"));
   CHECK(absl::StrContains(fetch("localhost", *MakeCertificateAuthority({"others"})).status().message(), "certificate"));
+}
+
+TEST_CASE("An HTTPS issuer may ask for a certificate, and its name may go unchecked", "[oauth]") {
+  const TlsCertificate authority = *MakeCertificateAuthority({"issuers"});
+  TlsOptions demanding = TlsOptionsOf(*IssueCertificate(authority, {"issuer", {"issuer.example"}}), authority);
+  demanding.client_auth = TlsClientAuth::kRequired;
+  const auto listener = *http::Listener::Start(
+      {.bind = {"", "127.0.0.1", 0}, .tls = *net::TlsContext::Create(demanding)},
+      [](const http::Request&) { return http::Response{.body = "keys"}; }, ThreadExecutorFactory());
+  const auto fetch = [&](const TlsCertificate& own, const TlsCertificate& trusted) {
+    TlsOptions tls = TlsOptionsOf(own, trusted);
+    tls.verify_host_name = false;
+    return IssuerClient({absl::StrCat("https://127.0.0.1:", listener->port()), tls}).Fetch();
+  };
+  const TlsCertificate node = *IssueCertificate(authority, {"node"});
+  CHECK(fetch(node, authority).value_or(IssuerClient::Document()).body == "keys");
+  CHECK_FALSE(fetch({}, authority).ok());
+  CHECK_FALSE(fetch(node, *MakeCertificateAuthority({"others"})).ok());
+}
+
+TEST_CASE("A fetch ignores the proxy variables, and refuses a malformed URL without showing it", "[oauth]") {
+  ScriptedIssuer issuer(HttpText("issuer")), proxy(HttpText("proxy"));
+  const auto environment = std::to_array({"http_proxy", "no_proxy", "NO_PROXY"});
+  std::vector<std::pair<const char*, std::string>> before;
+  for (const char* const name : environment) {
+    if (const char* const value = std::getenv(name)) before.emplace_back(name, value);
+    ::unsetenv(name);
+  }
+  ::setenv("http_proxy", proxy.url().c_str(), 1);
+  CHECK(IssuerClient({.url = issuer.url()}).Fetch().value_or(IssuerClient::Document()).body == "issuer");
+  ::unsetenv("http_proxy");
+  for (const auto& [name, value] : before) ::setenv(name, value.c_str(), 1);
+  for (const char* const url : {"http://127.0.0.1:hunter2/", "http://hunter2 x/", "http://a:hunter2@127.0.0.1/"}) {
+    const IssuerClient client({.url = url});
+    CHECK_FALSE(client.status().ok());
+    CHECK_FALSE(absl::StrContains(absl::StrCat(client.shown_url(), client.status().message()), "hunter2"));
+  }
 }
 
 TEST_CASE("A client asks with its credentials, and no error shows them", "[oauth]") {

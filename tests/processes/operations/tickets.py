@@ -100,7 +100,7 @@ def check_texts() -> None:
 
 def check_readme(members: Members) -> None:
     needed = members.run("ldd", members.program)
-    require(not re.search("grpc|sqlite|rocksdb|jansson", needed), f"OpenTcp needs too many libraries: {needed}")
+    require(not re.search("grpc|sqlite|rocksdb|jansson|curl", needed), f"OpenTcp needs too many libraries: {needed}")
     members.start(1, 2)
     wait_until("a member says whom it waits for", lambda: f"no answer from {members.address(3)}" in members.log(1), 50)
     members.start(3)
