@@ -276,7 +276,7 @@ bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
   // subdomain".
   if (host.empty() || host.front() == '.' || SSL_set_tlsext_host_name(ssl, host.c_str()) != 1) return false;
   SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  return !verify || SSL_set1_host(ssl, host.c_str()) == 1;
+  return !verify || X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), host.c_str(), host.size()) == 1;
 }
 
 bool SuitsServer(const OwnKeys& own) {
