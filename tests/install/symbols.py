@@ -16,7 +16,7 @@ SHARED = re.compile(r"std|__gnu_cxx|__cxxabiv1|__pstl|absl|google|grpc\w*|re2|ro
 # What the compiler and the standard library define outside of any namespace.
 RUNTIME = re.compile(r"DW\.ref\.|__clang_call_terminate|_Z(nw|na|dl|da)|_ZT[IS]|__gthread")
 # These are caught anywhere in a symbol, because std::vector<asio::X> is merged just as asio::X is.
-PRIVATE = re.compile(r"(?<![\w:])((asio|boost)(_\w+)?|mpl_|utf8|CLI|spdlog|fmt)::|(?<![\w:])nlohmann::(?!json_abi|json_v)")
+PRIVATE = re.compile(r"(?<![\w:])((asio|boost)(_\w+)?|mpl_|CLI|spdlog|fmt)::|(?<![\w:])nlohmann::(?!json_abi|json_v)")
 # The outermost namespace in a mangled name: past the marks of vtables, thunks, guards and local names.
 OUTERMOST = re.compile(r"_Z(?:T[VTISCHW]|G[VR]|T[hv][n\d_]+|Z)*N[rVKRO]*(\d+)")
 
