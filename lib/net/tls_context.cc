@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "base/platform.h"
+#include "base/utf8.h"
 #include "net/certificate_facts.h"
 #include "net/key_store.h"
 #include "net/monotonic.h"
@@ -275,7 +276,7 @@ bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
   // subdomain".
   if (host.empty() || host.front() == '.' || SSL_set_tlsext_host_name(ssl, host.c_str()) != 1) return false;
   SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  return !verify || SSL_set1_host(ssl, host.c_str()) == 1;
+  return !verify || X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), host.c_str(), host.size()) == 1;
 }
 
 bool SuitsServer(const OwnKeys& own) {
@@ -459,6 +460,19 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewClientSession(const s
   return session;
 }
 
+absl::Status TlsContext::ConfigureClient(SSL_CTX* context) {
+  const auto loaded = Current();
+  if (!loaded.ok()) return loaded.status();
+  const ClearsOpenSslErrors clears;
+  // This store takes precedence over the context's usual one, to which the library may still add authorities.
+  if (SSL_CTX_set1_verify_cert_store(context, SSL_CTX_get_cert_store((*loaded)->context.get())) != 1) {
+    return BadTlsOptions(absl::StrCat("OpenSSL refuses the trust store: ", TakeOpenSslError()));
+  }
+  const absl::Status set = SetProtocol(context, options());
+  const KeyAndChain* const own = (*loaded)->own.client;
+  return set.ok() && own != nullptr ? SetKey(context, *own) : set;
+}
+
 // ---- Reloading -----------------------------------------------------------------------------------------------
 
 absl::Status TlsContext::CheckReload(const TlsOptions& options) const {
@@ -490,8 +504,8 @@ absl::Status TlsContext::ReloadLocked(const TlsOptions& options) {
   if (!log_sink_->Enabled(LogLevel::kInfo)) return absl::OkStatus();
   std::string line = "event=tls_reloaded";
   if (const X509* const certificate = ServerCertificateOf((*loaded)->own)) {
-    absl::StrAppend(&line, " subject=\"", ShownSubject(SubjectOf(certificate)),
-                    "\" expires=", DayOf((*loaded)->expiries.front().not_after));
+    absl::StrAppend(&line, " subject=", QuotedText(ShownSubject(SubjectOf(certificate))),
+                    " expires=", DayOf((*loaded)->expiries.front().not_after));
   }
   log_sink_->Write(LogLevel::kInfo, "net", line);
   return absl::OkStatus();
@@ -524,7 +538,7 @@ void TlsContext::ReloadIfChanged() {
       }
       if (std::exchange(last_problem_, problem) != problem && log_sink_->Enabled(LogLevel::kWarning)) {
         log_sink_->Write(LogLevel::kWarning, "net",
-                         absl::StrCat("event=tls_reload_failed kept=previous error=\"", problem, "\""));
+                         absl::StrCat("event=tls_reload_failed kept=previous error=", QuotedText(problem)));
       }
     }
   }
