@@ -8,7 +8,7 @@
 #   grpc     grpc, service
 #   node     all others
 #
-# The targets status, sqlite and rocksdb each need one more library, which counts as a level of that name. The target
+# The targets status, sqlite and rocksdb each need more libraries, which count as a level of that name. The target
 # cluster needs the levels tcp and status.
 #
 # If the application has already defined a dependency's target, that target is used unchanged. No imported target is
@@ -206,6 +206,13 @@ function(quorate_find_dependencies level result)
     quorate_find_library(LIBZ zlib z zlib.h zlibstatic zlib ZLIB::ZLIB)
   elseif(level STREQUAL "sqlite")
     quorate_find_library(LIBSQLITE sqlite3 sqlite3 sqlite3.h SQLite::SQLite3 SQLite3::SQLite3 sqlite3)
+    quorate_find_library(LIBMPFR mpfr mpfr mpfr.h MPFR::MPFR mpfr::mpfr)
+    if(NOT TARGET OpenSSL::Crypto)
+      find_package(OpenSSL 3 QUIET)
+    endif()
+    if(NOT TARGET OpenSSL::Crypto)
+      list(APPEND missing OpenSSL)
+    endif()
   elseif(level STREQUAL "rocksdb")
     quorate_find_library(LIBROCKSDB rocksdb rocksdb rocksdb/db.h rocksdb)
   else()

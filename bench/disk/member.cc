@@ -47,6 +47,17 @@ class CountedDatabase : public DiskStateMachine {
   absl::Status ApplyLoggedMigration(const LoggedMigration& migration) override {
     return inner_->ApplyLoggedMigration(migration);
   }
+  [[nodiscard]] bool has_trials() const override { return inner_->has_trials(); }
+  absl::StatusOr<TrialResult> TryRecords(absl::Span<const CommittedRecord> batch, const TrialLimits& limits) override {
+    records += static_cast<int64_t>(batch.size());
+    return inner_->TryRecords(batch, limits);
+  }
+  absl::Status UndoTrial() override { return inner_->UndoTrial(); }
+  uint64_t MeasureDatabaseRoom() override { return inner_->MeasureDatabaseRoom(); }
+  absl::Status ApplyLoggedKey(Offset offset, absl::string_view key) override {
+    return inner_->ApplyLoggedKey(offset, key);
+  }
+  uint64_t HashOfChanges(Offset begin, Offset end) override { return inner_->HashOfChanges(begin, end); }
   absl::Status Sync() override { return inner_->Sync(); }
   void Checkpoint(const std::string& directory, Done done) override {
     ++checkpoints;

@@ -9,12 +9,13 @@
 //   options.disk_state_machine = &database;   // QuorumMemberOptions or QuorumDependencies, instead of state_machine
 //
 // Calls come from one thread at a time, and may block. An error or an exception halts the node, except in Checkpoint,
-// ProbeDatabaseFiles, CheckRoomForMigration and the digests. quorate/testing/disk_state_machine_conformance.h tests an
-// implementation.
+// ProbeDatabaseFiles, CheckRoomForMigration and the digests, and for an exception from TryRecords.
+// quorate/testing/disk_state_machine_conformance.h tests an implementation.
 #ifndef QUORATE_DISK_STATE_MACHINE_H_
 #define QUORATE_DISK_STATE_MACHINE_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -56,6 +57,19 @@ struct LoggedMigration {
   // Leave an error here if the text or the data make it fail, and change nothing. A node never passes null.
   absl::Status* refusal = nullptr;
   std::vector<std::string>* warnings = nullptr;  // for the node's log. A node never passes null
+};
+
+struct TrialLimits {
+  // Call it about once a millisecond. If it returns true, stop, and fail the trial.
+  std::function<bool()> is_overdue = [] { return false; };
+  // What the whole trial may write to disk, temporary files included. Beyond it, fail with ResourceExhausted.
+  uint64_t bytes_max = UINT64_MAX;
+};
+
+struct TrialResult {
+  bool has_run = false;  // false: nothing was tried or changed, and the records go into the log as they are
+  // Why the records must not enter the log. With DataLoss, which stands for a damaged database, their caller retries.
+  absl::Status failure = {};
 };
 
 class DiskStateMachine : public StateMachine {
@@ -114,6 +128,30 @@ class DiskStateMachine : public StateMachine {
   virtual absl::Status ApplyLoggedMigration(const LoggedMigration& /*migration*/) {
     return absl::UnimplementedError("this program has no migrations: run a newer one");
   }
+
+  // ---- Trials (docs/manual/reference/state-on-disk.md#trials). A wrapper must forward all of these, or none. ----
+
+  // If true, a leader runs each proposal before it logs it, and the node calls the methods below. Asked once, by
+  // QuorumNode::Create.
+  [[nodiscard]] virtual bool has_trials() const { return false; }
+  // As Apply, for the records of one proposal that isn't in the log yet. A trial is one or more of these calls. It ends
+  // with UndoTrial, or with the Commit of its records, which then get no Apply. Nothing reads the state meanwhile.
+  virtual absl::StatusOr<TrialResult> TryRecords(absl::Span<const CommittedRecord> /*records*/,
+                                                 const TrialLimits& /*limits*/) {
+    return TrialResult();
+  }
+  // Returns to the last Commit. No trace may remain that could change what a later record does.
+  virtual absl::Status UndoTrial() { return absl::OkStatus(); }
+  // The free bytes on the database's disk, less its reserve. It is called up to ten times a second.
+  virtual uint64_t MeasureDatabaseRoom() { return UINT64_MAX; }
+  // Takes 32 random bytes, which the leader logs once the quorum has level 7 and all voters have the first migration.
+  // Store them: they come once. As for a migration, a Commit precedes the call, and one follows.
+  virtual absl::Status ApplyLoggedKey(Offset /*offset*/, absl::string_view /*key*/) {
+    return absl::UnimplementedError("the leader's database has trials, and this program's doesn't");
+  }
+  // From the key on, members compare this. It is the sum of a hash for each change that the records or the migration
+  // in [begin, end) have made. They have all come since the last Commit.
+  virtual uint64_t HashOfChanges(Offset /*begin*/, Offset /*end*/) { return 0; }
 
   [[nodiscard]] bool keeps_state_on_disk() const final { return true; }
 

@@ -10,7 +10,8 @@
 //     }
 //   };
 //
-// From the first migration on, a record applies whole or is refused, and its SQL has one result on all members.
+// A record applies whole or is refused, and its SQL has one result on all members. The leader runs it before it logs
+// it, so one that fails, never ends or would fill a disk costs only its caller an error.
 //
 // Link quorate::sqlite. Call the methods only on the apply thread: in ApplyRecord, a read, a query or a digest.
 // Other threads read through a View.
@@ -47,6 +48,7 @@ struct SqliteOptions {
   // rows. Open refuses an edited one.
   std::string schema = {};
   // Each has any number of statements, and runs as one transaction. Add to the end, and edit only one that has failed.
+  // Open refuses a program without any.
   std::vector<std::string> migrations = {};
   // Registers functions and collations, and sets pragmas. It runs on a new connection, before your other SQL.
   // Health names members whose settings differ. To change a pragma that decides what a record does, use a migration.
@@ -64,9 +66,7 @@ struct SqliteOptions {
   int32_t views_max = 64;
   // All views are revoked when the write-ahead log has grown by so many bytes since the last moment without one.
   uint64_t view_wal_bytes_max = uint64_t{256} << 20;
-  // The second set of rules (docs/manual/sqlite.md) holds from the migration with this number on. Give a new program 1,
-  // and a released one the number of its next migration. Those migrations say so in their logged text, as for
-  // `foreign_keys_from`.
+  // Only for a program that has set it with quorate 1.1: keep the value, because it is part of the logged texts.
   int32_t rules_2_from = INT32_MAX;
   // For QuorumOptions::existing_state: the existing data have had so many of `migrations`, which then don't run. It
   // does nothing to an empty database, or to one that a member has used.
@@ -79,16 +79,16 @@ class SqliteStateMachine : public DiskStateMachine {
   ~SqliteStateMachine() override;
 
   // Runs one statement, with a parameter for each "?". Outside of ApplyRecord, a statement that writes fails, and
-  // in a program with migrations so does a pragma that could change what later records do.
+  // so does a pragma that could change what later records do.
   // In ApplyRecord, from the first migration on, an error is one of these:
   //   FailedPrecondition  The data cause it. The record is rolled back and refused, whatever ApplyRecord returns.
-  //   InvalidArgument     The statement can't be prepared. The member halts if ApplyRecord returns that.
-  //   Internal            The machine has failed. The member halts, whatever ApplyRecord returns.
+  //   InvalidArgument     The statement can't be prepared. Return it: the leader then refuses the write.
+  //   any other           A limit has stopped the leader's trial, which refuses the write. Or the machine has failed,
+  //                       and the member halts. Both hold whatever ApplyRecord returns.
   // Elsewhere, a violated constraint is FailedPrecondition, and undoes only its statement.
   absl::StatusOr<SqlRows> RunSql(const std::string& statement, absl::Span<const SqlValue> parameters = {});
   // Runs any number of statements that somebody else has written, and returns all their rows, up to 64 MiB. Each
-  // mistake in them is FailedPrecondition, and rolls the record back. Outside of ApplyRecord, they may only read. The
-  // program needs a migration, which may be empty.
+  // mistake in them is FailedPrecondition, and rolls the record back. Outside of ApplyRecord, they may only read.
   absl::StatusOr<SqlRows> RunClientSql(const std::string& statements);
 
   // The present state, for reads on any thread while Apply goes on. Call it in a read or a query: in ApplyRecord it
@@ -97,9 +97,9 @@ class SqliteStateMachine : public DiskStateMachine {
 
   // The schema's number. While a new release is rolled out, it is below the number of that release's migrations.
   [[nodiscard]] int32_t applied_migrations() const;
-  // The connection, for SQLite's own API. It stays the same from the first Open on. Leave its commit hook alone, and in
-  // a program with migrations also its authorizer, update hook and progress handler. If you want extended result
-  // codes, turn them on in `set_up` or Open.
+  // The connection, for SQLite's own API. It stays the same from the first Open on. Leave its authorizer, its
+  // progress handler and its commit, update and preupdate hooks alone. If you want extended result codes,
+  // turn them on in `set_up` or Open.
   [[nodiscard]] sqlite3* db() const;
 
   absl::StatusOr<OpenedDatabase> Open() override;
@@ -113,6 +113,12 @@ class SqliteStateMachine : public DiskStateMachine {
   [[nodiscard]] DatabaseProgram DescribeDatabaseProgram() const override;
   absl::Status CheckRoomForMigration(int32_t number) override;
   absl::Status ApplyLoggedMigration(const LoggedMigration& migration) override;
+  [[nodiscard]] bool has_trials() const final { return true; }
+  absl::StatusOr<TrialResult> TryRecords(absl::Span<const CommittedRecord> records, const TrialLimits& limits) override;
+  absl::Status UndoTrial() override;
+  uint64_t MeasureDatabaseRoom() override;
+  absl::Status ApplyLoggedKey(Offset offset, absl::string_view key) override;
+  uint64_t HashOfChanges(Offset begin, Offset end) override;
   // Reads the schema and all rows.
   absl::StatusOr<std::string> DigestForComparison() override;
   // DigestFromView, unless you override DigestForComparison.
@@ -121,10 +127,9 @@ class SqliteStateMachine : public DiskStateMachine {
   absl::StatusOr<DeferredAnswer> CaptureDatabaseDigest() override { return DigestFromView(); }
 
  protected:
-  // As StateMachine::Apply, for one record. Its transaction is shared with other records. In a program with migrations,
-  // an error in `*record.refusal` rolls the record back. Keep all state in the database then: a record can be refused
-  // after this call, and the call is repeated if a later record ends the transaction, as INSERT OR ROLLBACK does, or
-  // if this one ends close to `client_steps_max`.
+  // As StateMachine::Apply, for one record. Its transaction is shared with other records. An error in `*record.refusal`
+  // rolls the record back. Keep all state in the database, and cause nothing outside of it: the leader calls this for
+  // records that are never committed, a record can be refused after this call, and the call may be repeated.
   // Before the first migration, your own SQL must not end it.
   virtual absl::Status ApplyRecord(const CommittedRecord& record) = 0;
   // Opens that transaction, unless it is open. A LoadSnapshot calls this first.

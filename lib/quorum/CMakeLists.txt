@@ -16,6 +16,7 @@ quorate_room(quorum
     state/session_table.cc
     state/apply/applier.cc state/apply/catch_up.cc state/apply/commit_feed.cc state/apply/completions.cc
     state/apply/inline_executor.cc state/apply/local_call.cc state/apply/read_watch.cc
+    state/apply/trial_gate.cc state/apply/trial_runner.cc
     state/database/database.cc state/database/database_note.cc state/database/note_budget.cc
     state/readers/reader_pool.cc state/readers/readers.cc
     state/snapshots/checkpoint_layout.cc state/snapshots/checkpoint_offer.cc state/snapshots/checkpoint_store.cc
@@ -23,7 +24,7 @@ quorate_room(quorum
     state/snapshots/snapshot_receiver.cc
     writes/any_member.cc writes/calls.cc writes/early_calls.cc writes/group_validator.cc writes/leader_calls.cc
     writes/pending_reads.cc writes/record_timer.cc writes/refusals.cc writes/voter_clocks.cc writes/write_inbox.cc
-    writes/write_session.cc writes/writes.cc
+    writes/trials.cc writes/write_session.cc writes/writes.cc
   COLD_SOURCES
     admin/comparison/routine_comparisons.cc
     admin/health/lead_bars.cc

@@ -435,6 +435,7 @@ void Engine::Flush() {
     level_gate_.AfterEvents();
     healer_.AfterEvents();
     calls_.ExpireCalls();
+    feed_.NoteTrial(calls_.trials().pace());
     feed_.FeedSink(/*is_awaited=*/any_member_.has_writes());
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
     calls_.admission().AfterEvents(feed_.reached(), any_member_.lag().pay_down(), any_member_.lag().recent_cost());

@@ -105,6 +105,7 @@ class Engine final {
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
+  Trials& trials() { return calls_.trials(); }
   AnyMember& any_member() { return any_member_; }
   [[nodiscard]] Tenancy* tenancy() const { return context_.tenancy; }   // any thread
   void NoteWork(int64_t nanos) { calls_.admission().NoteWork(nanos); }  // from the apply thread

@@ -25,6 +25,7 @@ namespace {
 // How long Shutdown waits silently, beyond its deadline, for a call of the host's code to return.
 constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
 constexpr absl::Duration kProbePeriod = absl::Seconds(1);
+constexpr absl::Duration kRoomPeriod = absl::Milliseconds(100);
 // A backup's timeout is sized for its copy, and is far too long to wait for a leader.
 constexpr absl::Duration kBackupBarrierMax = absl::Seconds(30);
 // The quorum lacks a replica for as long as a copy waits for its comparison.
@@ -43,9 +44,9 @@ void StopApplyingAndHalt(std::atomic<bool>* halted, Engine* engine, const absl::
   engine->RunOnStrand([engine, cause] { engine->Halt(cause); });
 }
 
-std::unique_ptr<Executor> MakeApplyThread(const QuorumDependencies& dependencies) {
+std::unique_ptr<Executor> MakeApplyThread(const QuorumDependencies& dependencies, bool has_trials) {
   std::unique_ptr<Executor> thread = dependencies.executors->MakeSerial("quorate-apply");
-  if (!dependencies.state_machine->never_blocks()) return thread;
+  if (has_trials || !dependencies.state_machine->never_blocks()) return thread;
   return std::make_unique<InlineExecutor>(std::move(thread));
 }
 
@@ -87,9 +88,14 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
     : state_machine_(dependencies.state_machine),
       log_sink_(dependencies.log_sink),
       clock_(dependencies.clock),
-      apply_thread_(MakeApplyThread(dependencies)),
+      has_trials_(dependencies.disk_state_machine != nullptr && dependencies.disk_state_machine->has_trials()),
+      apply_thread_(MakeApplyThread(dependencies, has_trials_)),
       inline_(InlineExecutor::Recognize(apply_thread_.get())),
-      apply_(apply_thread_.get()),
+      trial_gate_(has_trials_ ? std::make_unique<TrialGate>(
+                                    apply_thread_.get(), clock_, [this] { return applier_.has_open_trial(); },
+                                    [this] { applier_.UndoTrial(); })
+                              : nullptr),
+      apply_(has_trials_ ? trial_gate_.get() : apply_thread_.get()),
       completions_(apply_, dependencies.executors, clock_, [this](bool lasts) { ReportReadOverload(lasts); }),
       readers_(
           dependencies, tenancy == nullptr ? nullptr : &tenancy->resources().readers(), &abandoned_,
@@ -134,6 +140,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
   });
   engine_->any_member().record_timer().AskBy(
       [this] { apply_->Post([this] { AskForScheduledRecord(/*is_awaited=*/true); }); });
+  if (has_trials_) engine_->trials().Enable();
   if (scales) engine_->ScaleSnapshotsWithState();
   if (inline_ != nullptr) engine_->ApplyInline();
   if (inline_ == nullptr && tenancy == nullptr) engine_->SpareWakeUps();
@@ -487,7 +494,21 @@ void HostNode::Commit(CommittedChunk chunk) {
   if (std::exchange(last_group_is_open_, true)) return groups_.back().push_back(std::move(chunk));
   groups_.emplace_back().push_back(std::move(chunk));
   lock.unlock();
-  apply_->Post([this] { ApplyNextGroup(); });
+  Task task = [this] { ApplyNextGroup(); };
+  has_trials_ ? trial_gate_->PostAhead(std::move(task)) : apply_->Post(std::move(task));
+}
+
+void HostNode::Try(const std::shared_ptr<TrialOrder>& order, TrialDone done) {
+  PostInOrder([this, order, done = std::move(done)]() mutable {
+    order->has_begun = true;
+    TrialVerdict verdict = applier_.Try(*order);
+    if (absl::IsDataLoss(verdict.failure)) ProbeDatabase();
+    std::move(done)(std::move(verdict));
+  });
+}
+
+void HostNode::UndoTrial() {
+  trial_gate_->PostAhead([this] { applier_.UndoTrial(); });
 }
 
 void HostNode::PostInOrder(Task task) {
@@ -587,6 +608,15 @@ void HostNode::ReportReadOverload(bool lasts) {
 void HostNode::ProbeDatabase() {
   probed_at_ = clock_->Now();
   if (WhyNotApplied().ok()) soundness_.Probed(database_->Probe());
+  MeasureRoom();
+}
+
+void HostNode::MeasureRoom() {
+  if (!has_trials_ || clock_->Now() < room_due_at_ || !WhyNotApplied().ok()) return;
+  room_due_at_ = clock_->Now() + kRoomPeriod;
+  engine_->RunOnStrand([engine = engine_.get(), room = database_->MeasureRoom()] {
+    engine->any_member().programs().NoteDatabaseRoom(room);
+  });
 }
 
 void HostNode::ApplyNextGroup() {
@@ -602,6 +632,7 @@ void HostNode::ApplyNextGroup() {
   lock.lock();
   const bool has_next = !groups_.empty();
   lock.unlock();
+  MeasureRoom();
   ReportApplied(group);
   AskForScheduledRecord();
   // M-71: their own turn may be queued behind the next group, or behind all the other state machines of a host.
@@ -636,7 +667,7 @@ void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
 }
 
 void HostNode::ReachedMark(uint64_t token, Offset end) {
-  digests_.Take(engine_->any_member().digest_orders(), {token, end, applier_.versions().refusals_hash});
+  digests_.Take(engine_->any_member().digest_orders(), {token, end, applier_.versions().effects_hash()});
 }
 
 void HostNode::Progressed() {

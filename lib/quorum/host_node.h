@@ -37,6 +37,7 @@
 #include "quorum/state/apply/applier.h"
 #include "quorum/state/apply/completions.h"
 #include "quorum/state/apply/inline_executor.h"
+#include "quorum/state/apply/trial_gate.h"
 #include "quorum/state/database/database.h"
 #include "quorum/state/readers/readers.h"
 #include "quorum/state/session_table.h"
@@ -111,6 +112,8 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
     return database_ == nullptr ? DatabaseNote() : database_->SyncedNote();
   }
   void Commit(CommittedChunk chunk) override;
+  void Try(const std::shared_ptr<TrialOrder>& order, TrialDone done) override;
+  void UndoTrial() override;
   void Capture(CaptureDone done) override;
   void CaptureForPeer(CaptureDone done) override;
   void SnapshotTaken(LogPosition position) override;
@@ -149,6 +152,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   // On the apply thread.
   void ReportReadOverload(bool lasts);
   void ProbeDatabase();
+  void MeasureRoom();
   void ApplyNextGroup();
   void ReportApplied(const ChunkGroup& group);
   void LoadNow(const SnapshotToLoad& snapshot);
@@ -191,9 +195,11 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   std::atomic<size_t> stale_reads_{0};                // that wait
   std::atomic<int64_t> stop_applying_at_{INT64_MAX};  // on the clock, in nanoseconds
   std::atomic<bool> halted_{false};                   // once set, the apply thread stops applying
-  std::unique_ptr<Executor> apply_thread_;            // before engine_: outlives its callbacks
-  InlineExecutor* const inline_;                      // the same, if the state machine never blocks; else null
-  Executor* const apply_;                             // the same, still valid for what the destructor waits for
+  const bool has_trials_;
+  std::unique_ptr<Executor> apply_thread_;       // before engine_: outlives its callbacks
+  InlineExecutor* const inline_;                 // the same, if the state machine never blocks; else null
+  const std::unique_ptr<TrialGate> trial_gate_;  // in front of it, if the database has trials; else null
+  Executor* const apply_;                        // the same, still valid for what the destructor waits for
   Completions completions_;
   Readers readers_;
   DigestTaker digests_;
@@ -203,6 +209,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   Soundness soundness_;
   Offset own_snapshot_end_;  // of the one that the start has found
   Instant probed_at_;        // apply thread
+  Instant room_due_at_;      // likewise
   std::atomic<bool> has_started_{false};
   HistoryId history_;  // on the strand
   const absl::Duration probe_period_;

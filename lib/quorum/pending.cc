@@ -94,6 +94,34 @@ void PendingProposals::RefuseHeld(Instant now, size_t most, const absl::Status& 
   }
 }
 
+void PendingProposals::SetTried(std::vector<ProposalWaiterPtr> taken) {
+  tried_ = std::move(taken);
+  for (const ProposalWaiterPtr& waiter : tried_) waiter->is_tried = true;
+}
+
+void PendingProposals::RequeueTried(size_t first) {
+  for (; tried_.size() > first; tried_.pop_back()) {
+    ProposalWaiterPtr& waiter = tried_.back();
+    waiter->is_tried = false;
+    if (waiter->left) {
+      Untrack(*waiter);
+      continue;
+    }
+    queued_bytes_ += waiter->bytes;
+    queued_records_ += static_cast<int64_t>(waiter->record_count);
+    queued_.push_front(std::move(waiter));
+  }
+}
+
+std::vector<ProposalWaiterPtr> PendingProposals::TakeTried() {
+  std::erase_if(tried_, [this](const ProposalWaiterPtr& waiter) {
+    waiter->is_tried = false;
+    if (waiter->left) Untrack(*waiter);
+    return waiter->left;
+  });
+  return std::exchange(tried_, {});
+}
+
 void PendingProposals::AddAppended(ProposalWaiterPtr waiter) {
   waiter->FreeRecords();
   appended_.push_back(std::move(waiter));
@@ -142,6 +170,7 @@ void PendingProposals::FailKept(const absl::Status& why) {
 }
 
 void PendingProposals::Fail(const absl::Status& queued, const absl::Status& appended) {
+  RequeueTried(0);
   if (!appended_.empty()) failed_.push_back({std::exchange(appended_, {}), appended});
   if (!queued_.empty()) failed_.push_back({std::exchange(queued_, {}), queued});
   failed_through_ = last_sequence_;
@@ -202,7 +231,11 @@ void PendingProposals::Expire(Instant now, size_t most) {
     }
     const bool appended = waiter->records.empty();
     if (!appended && !waiter->offset_promised) {
-      if (waiter->sequence > failed_through_) LeaveQueue(*waiter);
+      if (waiter->is_tried) {
+        waiter->left = true;
+      } else if (waiter->sequence > failed_through_) {
+        LeaveQueue(*waiter);
+      }
       waiter->Complete(MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
                                  "the proposal's deadline passed while it waited for the log; it was not appended"));
       continue;

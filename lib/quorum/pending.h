@@ -45,6 +45,9 @@ struct ProposalWaiter {
   Epoch epoch;
   bool in_session = false;  // its records have their prefixes (session_table.h)
   bool opens_session = false;
+  ProposalId id;  // if it is in a session
+  bool frees_space = false;
+  bool is_tried = false;  // see PendingProposals::tried
   int32_t host_version = 0;
   bool committed = false;
   bool left = false;  // the queue, because its time was up
@@ -68,7 +71,7 @@ class PendingProposals {
   // kOverloaded, naming the limit, when it would hold more than `bytes_max`.
   absl::Status Add(ProposalWaiterPtr waiter, size_t bytes_max);
 
-  [[nodiscard]] bool empty() const { return queued_.empty() && appended_.empty(); }
+  [[nodiscard]] bool empty() const { return queued_.empty() && tried_.empty() && appended_.empty(); }
   [[nodiscard]] bool has_queued() const { return !queued_.empty(); }
   [[nodiscard]] bool has_promises() const { return promises_ && has_queued(); }
   [[nodiscard]] size_t bytes() const { return total_bytes_; }
@@ -94,6 +97,13 @@ class PendingProposals {
   [[nodiscard]] Instant NextRefusal() const;
   // Fails at most `most` of those that are due.
   void RefuseHeld(Instant now, size_t most, const absl::Status& why);
+  // Taken proposals wait here during their trial (writes/trials.h). One whose deadline passes stays, as having `left`.
+  [[nodiscard]] const std::vector<ProposalWaiterPtr>& tried() const { return tried_; }
+  void SetTried(std::vector<ProposalWaiterPtr> taken);
+  // Returns those from index `first` on to the front of the queue.
+  void RequeueTried(size_t first);
+  // Takes those that haven't left.
+  std::vector<ProposalWaiterPtr> TakeTried();
   // It is in the log now.
   void AddAppended(ProposalWaiterPtr waiter);
   // It isn't, and won't be.
@@ -129,6 +139,7 @@ class PendingProposals {
   void LeaveQueue(ProposalWaiter& waiter);
 
   std::deque<ProposalWaiterPtr> queued_;  // the first one hasn't `left`
+  std::vector<ProposalWaiterPtr> tried_;
   std::deque<ProposalWaiterPtr> appended_;
   std::deque<ProposalWaiterPtr> applying_;
   std::vector<ProposalWaiterPtr> kept_;  // they precede appended_

@@ -203,7 +203,7 @@ std::optional<SessionRecordType> SessionRecordTypeOf(absl::string_view record) {
   ByteReader in(record);
   const auto version = in.Take<uint16_t>();
   const auto type = static_cast<SessionRecordType>(in.Take<uint16_t>());
-  const bool is_known = type >= SessionRecordType::kRecord && type <= SessionRecordType::kMigration &&
+  const bool is_known = type >= SessionRecordType::kRecord && type <= SessionRecordType::kDatabaseKey &&
                         type != SessionRecordType::kDatabase;
   return version == kVersion && is_known ? std::make_optional(type) : std::nullopt;
 }

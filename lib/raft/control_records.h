@@ -65,8 +65,9 @@ enum class SessionRecordType : uint16_t {
   kOpenSession = 102,
   kSnapshot = 103,
   kDatabase = 104,
-  kNamedVersion = 105,  // this and the next: quorum/admin/versions/state_versions.h
-  kMigration = 106
+  kNamedVersion = 105,  // this and the next two: quorum/admin/versions/state_versions.h
+  kMigration = 106,
+  kDatabaseKey = 107
 };
 std::string SessionRecordPrefix(SessionRecordType type);
 std::optional<SessionRecordType> SessionRecordTypeOf(absl::string_view record);

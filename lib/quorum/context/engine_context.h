@@ -29,6 +29,7 @@
 #include "quorum/admin/membership/members.h"
 #include "quorum/context/host_turns.h"
 #include "quorum/context/tenancy.h"
+#include "quorum/context/trial_order.h"
 #include "quorum/log/disk_room.h"
 #include "quorum/pending.h"
 #include "quorum/recover.h"
@@ -95,6 +96,12 @@ class CommitSink {
   // Applies the chunk, now or later. The sink must call Engine::Applied(chunk.end()) for each chunk, in order. The
   // engine lets only a few chunks be outstanding at a time.
   virtual void Commit(CommittedChunk chunk) = 0;
+  // Tries a batch that follows all chunks so far, and keeps the trial until a chunk or UndoTrial comes. `done` runs
+  // once, on any thread. Only the sink of a database with trials is asked.
+  virtual void Try(const std::shared_ptr<TrialOrder>& order, TrialDone done) {
+    std::move(done)({.passed = order->proposals.size()});
+  }
+  virtual void UndoTrial() {}
   // Captures the applied state, now or a little later. `done` runs once, on any thread. If the capture fails, the
   // engine retries it later.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }

@@ -122,6 +122,13 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
   return response;
 }
 
+bool SessionTable::IsNew(const ProposalId& id) const {
+  const auto found = sessions_.find(id.session.offset);
+  if (found == sessions_.end() || found->second.id != id.session || InquiredRecord(id) != 0) return false;
+  const Session& session = found->second;
+  return id.sequence >= std::max(session.settled_below, id.settled_below) && !session.applied.contains(id.sequence);
+}
+
 absl::StatusOr<Proposed> SessionTable::AnswerInquiry(const Session& session, const ProposalId& id) {
   const ProposalId inquired{id.session, SequenceOf(id)};
   // M-110: the caller will give the writes new ids, so a copy that is still on its way must not apply.

@@ -50,6 +50,8 @@ class SessionTable {
   // calls Remember. Otherwise the caller skips the proposal, and responds with the returned value.
   std::optional<absl::StatusOr<Proposed>> Admit(const ProposalId& id, Offset offset,
                                                 std::optional<uint32_t> checksum = {});
+  // Whether Admit would return nullopt now. It changes nothing.
+  [[nodiscard]] bool IsNew(const ProposalId& id) const;
   void Remember(const ProposalId& id, const Proposed& response, std::optional<uint32_t> checksum = {});
   // Adds the results to a proposal that was remembered without them, unless the table has forgotten it since.
   void KeepResults(const ProposalId& id, std::vector<std::string> results);

@@ -242,6 +242,8 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, absl::Span<co
     waiter->deadline = waiter->proposed_at + proposal.timeout;
     waiter->epoch = context_.core->epoch();
     waiter->opens_session = waiter->in_session && proposal.id->opens_session();
+    waiter->id = proposal.id.value_or(ProposalId());
+    waiter->frees_space = proposal.frees_space;
     refusal = proposals_.Add(waiter, context_.options.pending_bytes_max);
   }
   if (!refusal.ok()) waiter->Complete(refusal);
@@ -324,12 +326,15 @@ bool Calls::MayAppend() const {
 }
 
 bool Calls::IsBatchDue() {
+  if (trials_.HoldsBatch()) return false;
+  if (!proposals_.tried().empty()) return MayAppend() && context_.turns.MayAppend();
   if (!proposals_.has_queued() || !MayAppend() || !context_.turns.MayAppend()) return false;
   // A turn at the host's window would be lost by waiting.
   return (context_.turns.Has(Work::kWindow) || !AwaitsLog()) && admission_.MayAppend();
 }
 
 bool Calls::AwaitsLog() const {
+  if (trials_.HoldsBatch()) return true;
   // Normally, proposals wait until the previous append is synced, or until they fill a batch. A new leader makes one
   // exception: it appends its first proposals without waiting for the sync of its LeaderChange record. The proposals
   // thus reach the log before the followers begin to fetch. Each follower then receives the LeaderChange record and the
@@ -362,7 +367,7 @@ absl::Status Calls::AppendNamedVersion(const std::vector<ProposalWaiterPtr>& pro
 bool Calls::AppendProposals() {
   if (!IsBatchDue()) return false;
 
-  std::vector<ProposalWaiterPtr> taken = admission_.TakeBatch();
+  std::vector<ProposalWaiterPtr> taken = proposals_.tried().empty() ? admission_.TakeBatch() : proposals_.TakeTried();
   std::vector<ProposalWaiterPtr> batch;
   std::vector<absl::string_view> records;
   batch.reserve(taken.size());
@@ -370,6 +375,8 @@ bool Calls::AppendProposals() {
   const bool in_sessions =
       std::any_of(taken.begin(), taken.end(), [](const ProposalWaiterPtr& waiter) { return waiter->in_session; });
   const absl::Status named = AppendNamedVersion(taken);
+  int64_t wall_ms = BatchStampMs(context_, clocks_);
+  if (named.ok() && !trials_.Passes(taken, &wall_ms)) return true;
   Offset next = context_.core->log_end().end;
   for (ProposalWaiterPtr& waiter : taken) {
     if (waiter->epoch != context_.core->epoch() || (waiter->offset_promised && waiter->base_offset != next)) {
@@ -392,7 +399,6 @@ bool Calls::AppendProposals() {
     batch.push_back(std::move(waiter));
   }
   if (batch.empty()) return false;
-  const int64_t wall_ms = BatchStampMs(context_, clocks_);
   const Instant now = context_.Now();
   absl::StatusOr<Offset> appended = !named.ok()   ? named
                                     : in_sessions ? context_.core->ProposeInSessions(now, records, wall_ms)
@@ -448,6 +454,7 @@ void Calls::ExpireCalls() {
 }
 
 void Calls::EndCalls(Offset applied_end) {
+  trials_.AfterEvents(applied_end);
   bool more = proposals_.FinishSome(kEndsPerTurn);
   more |= reads_.FinishSome(kEndsPerTurn);
   if (context_.awaited_migration.empty()) more |= reads_.CompleteUpTo(applied_end, kEndsPerTurn);
@@ -476,6 +483,7 @@ void Calls::LeadershipLost() {
         MakeError(Reason::kLeadershipLost, Outcome::kNotApplied, "leadership changed before the proposal was appended");
   }
   const absl::Status open_fate = UnknownFate(Reason::kLeadershipLost, "this node lost its leadership");
+  trials_.End();
   proposals_.KeepBelow(context_.core->high_watermark());
   proposals_.Fail(refusal, open_fate);
 }
@@ -487,6 +495,7 @@ void Calls::LogReplaced() {
 void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
   const Reason reason = ReasonOf(refusal);
   admission_.Reset();
+  trials_.End();
   proposals_.FailKept(UnknownFate(reason, why));
   proposals_.Fail(refusal, UnknownFate(reason, why));
   if (context_.stopped) proposals_.FinishSome(SIZE_MAX);  // EndCalls won't run again, so finish them all now.
@@ -506,7 +515,7 @@ void Calls::OnTime(Instant now) {
 
 Instant Calls::NextDeadline() const {
   return std::min({proposals_.NextDeadline(), admission_.NextDeadline(), reads_.NextDeadline(),
-                   voter_changes_.NextDeadline(), transfers_.NextDeadline()});
+                   voter_changes_.NextDeadline(), transfers_.NextDeadline(), trials_.NextDeadline()});
 }
 
 }  // namespace quorate::quorum

@@ -37,6 +37,7 @@
 #include "quorum/writes/batch_pace.h"
 #include "quorum/writes/group_validator.h"
 #include "quorum/writes/pending_reads.h"
+#include "quorum/writes/trials.h"
 #include "quorum/writes/voter_clocks.h"
 
 namespace quorate::quorum {
@@ -128,6 +129,7 @@ class Calls {
   PendingProposals& proposals() { return proposals_; }
   Admission& admission() { return admission_; }
   PendingReads& reads() { return reads_; }
+  Trials& trials() { return trials_; }
   GroupValidator& validator() { return validator_; }
   void StampWith(const VoterClocks* clocks) { clocks_ = clocks; }
 
@@ -154,6 +156,7 @@ class Calls {
   PendingCalls voter_changes_;
   PendingCalls transfers_;
   GroupValidator validator_{context_};
+  Trials trials_{context_, proposals_};
 };
 
 }  // namespace quorate::quorum

@@ -23,6 +23,7 @@ constexpr absl::Duration kTimerWaitMax = absl::Milliseconds(250);
 constexpr absl::Duration kTimerWaitMaxInHost = absl::Minutes(1);
 // Many timers may share a time and need several records. So many take over ten seconds.
 constexpr int kTimerRepetitionsMax = 1000;
+constexpr int kTimeoutDoublingsMax = 8;
 constexpr int64_t kLogTimeLeadMaxMs = 60'000;
 
 bool IsSameTimer(const NextRecord& a, const NextRecord& b) {
@@ -113,9 +114,15 @@ void RecordTimer::Write() {
       .expected_epoch = leads_in_, .host_version = next_->host_version, .frees_space = next_->frees_space};
   proposal.records.push_back(std::move(next_->data));
   next_.reset();
-  auto done = [this, epoch = leads_in_](absl::StatusOr<Proposed> written) {
+  // No caller can choose a longer timeout for a record whose trial needs one.
+  proposal.timeout *= 1 << long_failures_;
+  auto done = [this, epoch = leads_in_,
+               long_from = context_.Now() + proposal.timeout / 2](absl::StatusOr<Proposed> written) {
     HeedRefusal(&written);
-    context_.RunUnlessStopped([this, epoch, result = written.status()] {
+    context_.RunUnlessStopped([this, epoch, long_from, result = written.status()] {
+      if (result.ok()) long_failures_ = 0;
+      if (ReasonOf(result) == Reason::kRefused && context_.Now() >= long_from)
+        long_failures_ = std::min(long_failures_ + 1, kTimeoutDoublingsMax);
       if (epoch == leads_in_) OnWritten(result);
     });
   };

@@ -69,6 +69,7 @@ class RecordTimer {
   std::unique_ptr<ScheduledRecord> next_;
   absl::Time written_for_ = absl::InfiniteFuture();  // the time of the last timer that got a record
   int repetitions_ = 0;                              // the records that it has got since its first
+  int long_failures_ = 0;                            // in a row; each doubles the next record's timeout
   bool is_writing_ = false;
   bool must_ask_ = false;  // once the pause is over
   Failure failure_ = Failure::kNone;

@@ -4,7 +4,7 @@ set(sqlite_parts clock.cc connection.cc copies.cc digest.cc files.cc first_schem
                  transaction.cc)
 list(APPEND sqlite_parts errors.cc file_failures.cc foreign_keys.cc migration_watch.cc settings.cc step_limit.cc
      virtual_tables.cc)
-list(APPEND sqlite_parts read_connection.cc views.cc)
+list(APPEND sqlite_parts exact_maths.cc keyed_random.cc logged_key.cc read_connection.cc row_hashes.cc trial.cc views.cc)
 list(TRANSFORM sqlite_parts PREPEND sqlite/)
 set(rocksdb_parts rocksdb_changes.cc rocksdb_env.cc rocksdb_folder.cc rocksdb_reads.cc rocksdb_views.cc)
 # It derives from a class of RocksDB, whose own release build has no type information.
@@ -18,3 +18,8 @@ foreach(database sqlite rocksdb)
     set_target_properties(quorate_${database} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   endif()
 endforeach()
+if(QUORATE_SQLITE)
+  target_link_libraries(quorate_sqlite PRIVATE PkgConfig::LIBMPFR OpenSSL::Crypto)
+  # sqlite3.h declares the hook only with this.
+  target_compile_definitions(quorate_sqlite PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK)
+endif()

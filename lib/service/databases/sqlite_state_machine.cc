@@ -1,9 +1,12 @@
 #include "quorate/sqlite_state_machine.h"
 
+#include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "quorate/system.h"
+#include "quorum/log/disk_room.h"
 #include "quorum/state/apply/local_call.h"
 #include "service/databases/digest_choice.h"
 #include "service/databases/sqlite/digest.h"
@@ -16,6 +19,7 @@
 #include "service/databases/sqlite/settings.h"
 #include "service/databases/sqlite/tokens.h"
 #include "service/databases/sqlite/transaction.h"
+#include "service/databases/sqlite/trial.h"
 #include "service/databases/sqlite/views.h"
 
 namespace quorate {
@@ -39,12 +43,6 @@ absl::Status InspectSqliteSetUp(sqlite3* db, const SqliteOptions& options, Opene
     if (pragma.is_fatal || MustHaveSoundSetUp(options)) return absl::InvalidArgumentError(pragma.message);
     opened->warnings.push_back(std::move(pragma.message));
   }
-  if (options.migrations.empty()) {
-    opened->warnings.emplace_back(
-        "SQLite: this program has no migrations, so nothing guards its records: one that fails keeps its earlier "
-        "statements, an error that ApplyRecord returns halts every member, and SQL sees each member's own clock and "
-        "random numbers. Add a first migration, which may be empty (docs/manual/reference/upgrades.md)");
-  }
   auto settings = databases::DescribeSqlSettings(db);
   if (!settings.ok()) return settings.status();
   opened->settings = *std::move(settings);
@@ -67,8 +65,7 @@ struct SqliteStateMachine::SqliteParts {
   // Before the first migration, records and Open may set pragmas as in release 0.5. A read's pragma would outlast it.
   absl::Status RunOne(const SqliteStateMachine& machine, const std::string& text, databases::SqlRunner::Bind bind,
                       databases::SqlRunner::OnRow on_row) {
-    const bool has_rules = migrations.applied() > 0 ||
-                           (!machine.sqlite_options_.migrations.empty() && quorum::LocalCall::RunsFor(&machine));
+    const bool has_rules = migrations.applied() > 0 || quorum::LocalCall::RunsFor(&machine);
     if (has_rules && !runner.is_within_scope()) {
       if (absl::Status harmless = databases::CheckKeepsConnection(text); !harmless.ok()) return harmless;
     }
@@ -82,8 +79,9 @@ struct SqliteStateMachine::SqliteParts {
   databases::SqliteMigrations migrations;
   databases::MigrationRoom room;
   databases::DigestChoice digest_choice;
-  OpenedDatabase from_set_up;           // only the settings and the warnings
-  std::atomic<bool> is_db_lent{false};  // the application may keep the connection
+  std::optional<databases::SqlTrial> trial;  // until its Commit or UndoTrial
+  OpenedDatabase from_set_up;                // only the settings and the warnings
+  std::atomic<bool> is_db_lent{false};       // the application may keep the connection
 };
 
 SqliteStateMachine::SqliteStateMachine(SqliteOptions options)
@@ -112,16 +110,16 @@ absl::StatusOr<SqlRows> SqliteStateMachine::RunSql(const std::string& statement,
     return databases::BindSqlValues(prepared, parameters);
   };
   SqlRows rows;
-  const auto add_row = [&](sqlite3_stmt* running) { rows.push_back(databases::CurrentSqlRow(running)); };
+  const auto add_row = [&](sqlite3_stmt* running) {
+    rows.push_back(databases::CurrentSqlRow(running));
+    if (databases::SqlTrial* const trial = databases::SqlTrial::Running()) trial->CountRow(rows.back());
+  };
   if (absl::Status ran = sqlite_->RunOne(*this, statement, bind, add_row); !ran.ok()) return ran;
   return rows;
 }
 
 absl::StatusOr<SqlRows> SqliteStateMachine::RunClientSql(const std::string& statements) {
   if (sqlite_ == nullptr) return SqliteIsClosed();
-  if (sqlite_options_.migrations.empty()) {
-    return absl::InvalidArgumentError("SQLite: RunClientSql needs a program with a migration, which may be empty");
-  }
   return sqlite_->transaction.RunForClient(statements);
 }
 
@@ -161,6 +159,12 @@ DatabaseProgram SqliteStateMachine::DescribeDatabaseProgram() const {
 }
 
 absl::Status SqliteStateMachine::ConnectSqlite() {
+  if (sqlite_options_.migrations.empty()) {
+    return absl::InvalidArgumentError(
+        "SQLite: this program has no migrations, so it may keep state in fields, which no rollback undoes. Keep all "
+        "state in the database, and add a first migration, which may be empty: .migrations = {\"\"} "
+        "(docs/manual/reference/upgrades.md)");
+  }
   if (sqlite_options_.baseline < 0 || sqlite_options_.baseline > std::ssize(sqlite_options_.migrations)) {
     return absl::InvalidArgumentError("SQLite: SqliteOptions::baseline must be from 0 to the number of migrations");
   }
@@ -180,6 +184,7 @@ absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
   sqlite_->files->ExpectPragmas();
   sqlite_->runner.codes().ExpectChoice(true);
   sqlite_->room.Release();
+  sqlite_->trial.reset();
   absl::Status status = sqlite_->transaction.RollBack();
   if (status.ok()) status = sqlite_->migrations.Load();
   if (status.ok()) status = sqlite_->first_schema.Check();
@@ -208,6 +213,50 @@ absl::Status SqliteStateMachine::Apply(absl::Span<const CommittedRecord> records
   return rules.ok() ? sqlite_->transaction.Apply(records, *rules) : rules.status();
 }
 
+// Under the earlier rules, a rollback leaves traces in an R-tree, or in the application's fields.
+absl::StatusOr<TrialResult> SqliteStateMachine::TryRecords(absl::Span<const CommittedRecord> records,
+                                                           const TrialLimits& limits) {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  const absl::StatusOr<databases::RecordRules> rules = sqlite_->migrations.PrepareForRecords();
+  if (!rules.ok()) return rules.status();
+  if (*rules != databases::RecordRules::kSecond) return TrialResult();
+  databases::SqliteFiles& files = *sqlite_->files;
+  databases::SqlTrial& trial = sqlite_->trial.has_value() ? *sqlite_->trial : sqlite_->trial.emplace();
+  const uint64_t file_failures = databases::SqliteFileFailures();
+  const absl::Status ran = trial.Run(files.db(), limits, [&] { return sqlite_->transaction.Apply(records, *rules); });
+  if (databases::SqliteFileFailures() != file_failures)
+    return ran.ok() ? absl::InternalError("SQLite: a read or a write of a file has failed") : ran;
+  if (ran.ok() || trial.was_stopped()) return TrialResult{true, ran};
+  // The application's own code must not pass for one of the trial's.
+  return TrialResult{true,
+                     {files.is_damaged() ? absl::StatusCode::kDataLoss : absl::StatusCode::kUnknown, ran.message()}};
+}
+
+// A plain rollback isn't enough: FTS5's settings and the schema in memory would stay as the trial has left them.
+absl::Status SqliteStateMachine::UndoTrial() {
+  if (sqlite_ == nullptr) return SqliteIsClosed();
+  const bool has_written = sqlite_->trial.has_value() && sqlite_->trial->has_written();
+  sqlite_->trial.reset();
+  absl::Status status = sqlite_->transaction.RollBack();
+  if (status.ok()) status = sqlite_->runner.Reconnect();
+  if (status.ok() && has_written) sqlite_->files->TruncateLog();
+  return status;
+}
+
+uint64_t SqliteStateMachine::MeasureDatabaseRoom() {
+  const absl::StatusOr<uint64_t> free = PosixFileSystem()->FreeBytes(sqlite_options_.directory);
+  if (!free.ok()) return UINT64_MAX;
+  return *free - std::min(*free, quorum::ReserveOn(PosixFileSystem(), sqlite_options_.directory, std::nullopt));
+}
+
+absl::Status SqliteStateMachine::ApplyLoggedKey(Offset /*offset*/, absl::string_view key) {
+  return sqlite_ == nullptr ? SqliteIsClosed() : sqlite_->migrations.AdoptKey(key);
+}
+
+uint64_t SqliteStateMachine::HashOfChanges(Offset begin, Offset end) {
+  return sqlite_ == nullptr ? 0 : sqlite_->transaction.HashOfChanges(begin, end);
+}
+
 absl::Status SqliteStateMachine::CheckRoomForMigration(int32_t number) {
   if (sqlite_ == nullptr) return SqliteIsClosed();
   if (number <= applied_migrations() || number > std::ssize(sqlite_options_.migrations)) return absl::OkStatus();
@@ -223,6 +272,7 @@ absl::Status SqliteStateMachine::ApplyLoggedMigration(const LoggedMigration& mig
 
 absl::Status SqliteStateMachine::Commit(absl::string_view note) {
   if (sqlite_ == nullptr) return SqliteIsClosed();
+  sqlite_->trial.reset();
   absl::Status status = sqlite_->transaction.Begin();
   if (status.ok()) status = sqlite_->first_schema.Remember();
   if (status.ok()) status = sqlite_->migrations.BeforeCommit();

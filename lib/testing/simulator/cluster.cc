@@ -240,7 +240,8 @@ void Cluster::Start(int index) {
 absl::Status Cluster::MakeStateMachine(Node* node) {
   SimulatedProcess process{node->index, node->machine.clock(), &node->random, real_files_.DirectoryOnDemand()};
   if (subject_.has_real_database) {
-    node->real_database = std::make_unique<RealDatabase>(&real_files_, &node->files, referee_, node->index);
+    node->real_database =
+        std::make_unique<RealDatabase>(&real_files_, &node->files, referee_, node->index, &node->random);
     const absl::StatusOr<std::string> directory = node->real_database->Recover();
     if (!directory.ok()) return directory.status();
     process.directory = [path = *directory] { return path; };

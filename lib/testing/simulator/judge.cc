@@ -76,7 +76,7 @@ class Replay {
     const AnswerTable::Migration& migration = found->second;
     absl::Status refusal;
     absl::Status status =
-        Commit(database_->ApplyLoggedMigration({migration.number, migration.text, offset, migration.time, &refusal}));
+        Commit(ApplyMigrationOrKey(database_, {migration.number, migration.text, offset, migration.time, &refusal}));
     status.Update(refusal);
     if (!status.ok()) {
       referee_->Fail("I-20", absl::StrCat("alone, migration ", migration.number, " fails: ", status.message()));

@@ -43,6 +43,11 @@ bool IsSampled(Offset end) {
 
 }  // namespace
 
+absl::Status ApplyMigrationOrKey(DiskStateMachine* database, const LoggedMigration& migration) {
+  return migration.number == 0 ? database->ApplyLoggedKey(migration.offset, migration.text)
+                               : database->ApplyLoggedMigration(migration);
+}
+
 absl::StatusOr<std::vector<std::string>> RecordsOf(StateMachine* machine) {
   absl::StatusOr<std::unique_ptr<SnapshotSource>> source = machine->CaptureSnapshot();
   if (!source.ok()) return source.status();
@@ -88,12 +93,18 @@ absl::Status MachineWatch::Apply(absl::Span<const CommittedRecord> records) {
   return applied;
 }
 
+void MachineWatch::AdoptTried(absl::Span<const CommittedRecord> records) {
+  if (detached_ || records.empty()) return;
+  CheckRecords(records);
+  for (const CommittedRecord& record : records) CheckResult(record, /*twin=*/false);
+}
+
 void MachineWatch::SampleState() {
   if (IsSampled(end_) || (answers_->states != nullptr && answers_->states->looks())) CheckState();
 }
 
 absl::Status MachineWatch::Migrate(const LoggedMigration& migration) {
-  absl::Status applied = database_->ApplyLoggedMigration(migration);
+  absl::Status applied = ApplyMigrationOrKey(database_, migration);
   if (!applied.ok() || detached_) return applied;
   const Offset last = std::min(migration.offset + 1, referee_->history().committed_end());
   const bool is_ahead = end_ <= migration.offset;

@@ -39,7 +39,7 @@ struct AnswerTable {
   std::vector<Answer> results;  // by offset
   // What the nodes have shown their state machines besides the records' bytes. The judge shows the same to its own.
   struct Migration {
-    int32_t number = 0;
+    int32_t number = 0;  // 0: `text` is the database's key
     std::string text;
     absl::Time time;
   };
@@ -55,6 +55,8 @@ struct AnswerTable {
 
 // Stands for a refusal among the answers.
 inline constexpr char kRefusedAnswer[] = "refused";
+
+absl::Status ApplyMigrationOrKey(DiskStateMachine* database, const LoggedMigration& migration);
 
 // The records of a snapshot as one digest; what a source says that fails is an error.
 absl::StatusOr<std::vector<std::string>> RecordsOf(StateMachine* machine);
@@ -82,7 +84,10 @@ class MachineWatch final : public StateMachine {
 
   // `database` is the watched state machine itself.
   void set_database(DiskStateMachine* database) { database_ = database; }
+  // Number 0 stands for the database's key.
   absl::Status Migrate(const LoggedMigration& migration);
+  // The database is about to commit these records, which it has run in a trial.
+  void AdoptTried(absl::Span<const CommittedRecord> records);
   // The state was replaced by one that stands for the log below `end`.
   void BeginAt(Offset end);
 

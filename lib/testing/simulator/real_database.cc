@@ -1,5 +1,6 @@
 #include "testing/simulator/real_database.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <optional>
 
@@ -19,6 +20,10 @@ constexpr char kCopyNumbersName[] = "/copies";
 constexpr size_t kCopyNumberBytes = sizeof(uint64_t) + sizeof(uint32_t);
 constexpr int kCheckpointsOwner = -1;  // any node may still install one, so none is forgotten
 constexpr absl::Duration kRealCheckpointWaitMax = absl::Minutes(1);
+// Virtual time stands still during a trial, and the real disk's room differs from run to run. So a trial's limits are
+// drawn, from these to twice as much. SQLite checks the time every 1,000 steps.
+constexpr uint64_t kTrialChecksMin = 500;
+constexpr uint64_t kSimulatedTrialBytesMin = 4u << 20;
 
 std::string EncodeCopyNumber(uint64_t number) {
   std::string bytes;
@@ -151,9 +156,53 @@ absl::StatusOr<OpenedDatabase> RealDatabase::Open() {
   return opened;
 }
 
+absl::Status RealDatabase::Apply(absl::Span<const CommittedRecord> records) {
+  if (!tried_.empty()) referee_->Fail("I-23", absl::StrCat("node ", node_, " applies records on top of a trial"));
+  return watch_->Apply(records);
+}
+
+absl::StatusOr<TrialResult> RealDatabase::TryRecords(absl::Span<const CommittedRecord> records,
+                                                     const TrialLimits& limits) {
+  uint64_t checks_left = kTrialChecksMin + random_->Below(kTrialChecksMin);
+  const uint64_t bytes_max = kSimulatedTrialBytesMin + random_->Below(kSimulatedTrialBytesMin);
+  const auto is_overdue = [&] { return checks_left == 0 || --checks_left == 0 || limits.is_overdue(); };
+  absl::StatusOr<TrialResult> result =
+      machine_->TryRecords(records, {is_overdue, std::min(limits.bytes_max, bytes_max)});
+  if (!result.ok()) return Expect("TryRecords", result.status());
+  if (!result->has_run) return result;
+  for (const CommittedRecord& record : records) {
+    tried_.push_back({{record.offset, record.epoch, {}, nullptr, record.time},
+                      std::string(record.data),
+                      *record.result,
+                      *record.refusal});
+  }
+  return result;
+}
+
+absl::Status RealDatabase::UndoTrial() {
+  tried_.clear();
+  return Expect("UndoTrial", machine_->UndoTrial());
+}
+
+void RealDatabase::AdoptTrial() {
+  std::vector<CommittedRecord> records;
+  records.reserve(tried_.size());
+  for (TriedRecord& each : tried_)
+    records.push_back(
+        {each.record.offset, each.record.epoch, each.data, &each.result, each.record.time, &each.refusal});
+  watch_->AdoptTried(records);
+  tried_.clear();
+}
+
+absl::Status RealDatabase::ApplyLoggedKey(Offset offset, absl::string_view key) {
+  absl::Status refusal;
+  return watch_->Migrate({.text = key, .offset = offset, .refusal = &refusal});
+}
+
 // The number goes first. A dead process's disk refuses it, so that process commits nothing more. Only the first commit
 // of a copy needs one, or a power failure would nearly always leave one of many.
 absl::Status RealDatabase::Commit(absl::string_view note) {
+  AdoptTrial();
   absl::Status status = due_copy_ == 0 ? AppendNumber() : numbers_->Size().status();
   if (status.ok()) status = Expect("Commit", machine_->Commit(note));
   if (status.ok()) watch_->SampleState();

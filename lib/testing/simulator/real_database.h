@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "quorate/disk_state_machine.h"
 #include "quorate/file_system.h"
@@ -64,8 +65,8 @@ class RealFiles {
 // One life of a node's database.
 class RealDatabase final : public DiskStateMachine {
  public:
-  RealDatabase(RealFiles* real, FileSystem* simulated, Referee* referee, int node)
-      : real_(real), simulated_(simulated), referee_(referee), node_(node) {}
+  RealDatabase(RealFiles* real, FileSystem* simulated, Referee* referee, int node, Random* random)
+      : real_(real), simulated_(simulated), referee_(referee), node_(node), random_(random) {}
   // The application's state machine must be destroyed first.
   ~RealDatabase() override;
 
@@ -76,7 +77,7 @@ class RealDatabase final : public DiskStateMachine {
   // Copies the files as `kill -9` would leave them, if there are commits since the last copy.
   void CopyCommits();
 
-  absl::Status Apply(absl::Span<const CommittedRecord> records) override { return watch_->Apply(records); }
+  absl::Status Apply(absl::Span<const CommittedRecord> records) override;
   void OnLeadership(const Leadership& leadership) override { watch_->OnLeadership(leadership); }
   absl::StatusOr<std::unique_ptr<SnapshotSource>> CaptureSnapshot() override { return watch_->CaptureSnapshot(); }
   absl::Status LoadSnapshot(SnapshotRecords& records, LogPosition position) override {
@@ -91,6 +92,11 @@ class RealDatabase final : public DiskStateMachine {
   absl::StatusOr<std::string> DigestForComparison() override { return watch_->DigestForComparison(); }
   absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override { return watch_->CaptureDigestForComparison(); }
   void RevokeDatabaseViews(const absl::Status& cause) override { machine_->RevokeDatabaseViews(cause); }
+  [[nodiscard]] bool has_trials() const override { return machine_->has_trials(); }
+  absl::StatusOr<TrialResult> TryRecords(absl::Span<const CommittedRecord> records, const TrialLimits& limits) override;
+  absl::Status UndoTrial() override;
+  absl::Status ApplyLoggedKey(Offset offset, absl::string_view key) override;
+  uint64_t HashOfChanges(Offset begin, Offset end) override { return machine_->HashOfChanges(begin, end); }
   absl::StatusOr<OpenedDatabase> Open() override;
   absl::Status Commit(absl::string_view note) override;
   absl::Status Sync() override;
@@ -100,6 +106,14 @@ class RealDatabase final : public DiskStateMachine {
   std::function<void()> before_install;
 
  private:
+  struct TriedRecord {
+    CommittedRecord record;  // without its pointers
+    std::string data;
+    std::string result;
+    absl::Status refusal;
+  };
+
+  void AdoptTrial();
   // No fault reaches the real files, so nothing excuses an error there.
   absl::Status Expect(absl::string_view call, absl::Status status);
   absl::Status AppendNumber();
@@ -110,6 +124,8 @@ class RealDatabase final : public DiskStateMachine {
   FileSystem* const simulated_;
   Referee* const referee_;
   const int node_;
+  Random* const random_;
+  std::vector<TriedRecord> tried_;  // of the open trial
   std::string directory_;
   MachineWatch* watch_ = nullptr;
   DiskStateMachine* machine_ = nullptr;

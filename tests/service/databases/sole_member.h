@@ -17,13 +17,14 @@
 namespace quorate::databases_test {
 
 inline std::unique_ptr<QuorumMember> OpenSoleMember(DiskStateMachine* machine, const std::string& directory,
-                                                    bool keeps_log = false) {
+                                                    bool keeps_log = false, int32_t migrations_max = INT32_MAX) {
   QuorumMemberOptions options;
   options.cluster_name = "databases";
   options.members = absl::StrCat("1@127.0.0.1:", testing::FreePorts(1)[0]);
   options.id = NodeId(1);
   options.storage.path = directory;
   if (keeps_log) options.quorum.snapshots.log_bytes = 0;
+  options.quorum.migrations_max = migrations_max;
   options.disk_state_machine = machine;
   std::unique_ptr<QuorumMember> member = QuorumMember::OpenTcp(std::move(options)).value();
   REQUIRE(member->WaitUntilReady(absl::Minutes(1)).ok());

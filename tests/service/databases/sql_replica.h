@@ -59,13 +59,31 @@ struct SqlReplica : SqliteStateMachine {
   }
 
   SqlTexts ApplyAll(const SqlTexts& texts) {
+    return RunAll(texts, [this](absl::Span<const CommittedRecord> records) { return Apply(records); });
+  }
+  // Leaves the trial open. The results of one that has failed begin with "failed".
+  SqlTexts TryAll(const SqlTexts& texts, const TrialLimits& limits = {}) {
+    absl::StatusOr<TrialResult> tried;
+    SqlTexts results = RunAll(texts, [&](absl::Span<const CommittedRecord> records) {
+      tried = TryRecords(records, limits);
+      return tried.status();
+    });
+    if (!tried.ok()) return results;
+    if (!tried->has_run) return SqlTexts(texts.size(), "untried");
+    return tried->failure.ok() ? results : SqlTexts(texts.size(), absl::StrCat("failed: ", tried->failure.message()));
+  }
+  // Stands for a deadline, without a clock.
+  static TrialLimits AfterChecks(int checks, uint64_t bytes_max = UINT64_MAX) {
+    return {[checks]() mutable { return --checks < 0; }, bytes_max};
+  }
+  SqlTexts RunAll(const SqlTexts& texts, const std::function<absl::Status(absl::Span<const CommittedRecord>)>& run) {
     SqlTexts results(texts.size());
     std::vector<absl::Status> refusals(texts.size());
     std::vector<CommittedRecord> records;
     for (size_t i = 0; i < texts.size(); ++i, ++next) {
       records.push_back({Offset(next), Epoch(1), texts[i], &results[i], TimeOf(next), &refusals[i]});
     }
-    const absl::Status applied = Apply(records);
+    const absl::Status applied = run(records);
     for (size_t i = 0; i < texts.size(); ++i) results[i] = Verdict(applied, refusals[i], results[i]);
     return results;
   }
@@ -81,6 +99,9 @@ struct SqlReplica : SqliteStateMachine {
     const absl::Status returned = ApplyLoggedMigration({number, text, Offset(next), TimeOf(next), &refusal});
     ++next;
     return Conclude(Verdict(returned, refusal, ""));
+  }
+  std::string TakeKey(char byte = 'k') {
+    return Conclude(Verdict(ApplyLoggedKey(Offset(next++), std::string(32, byte)), {}, ""));
   }
   std::string Read(const std::string& text) {
     std::string words;

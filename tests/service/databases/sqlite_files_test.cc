@@ -14,7 +14,7 @@ namespace {
 
 struct SqliteBlobs final : SqliteStateMachine {
   explicit SqliteBlobs(const std::string& directory)
-      : SqliteStateMachine({.directory = directory, .schema = "CREATE TABLE t (a)"}) {}
+      : SqliteStateMachine({.directory = directory, .schema = "CREATE TABLE t (a)", .migrations = {""}}) {}
   absl::Status ApplyRecord(const CommittedRecord& record) override { return RunSql(std::string(record.data)).status(); }
   absl::Status Write(const char* text) {
     const absl::Status applied = Apply({RecordOf(text)});

@@ -1,4 +1,4 @@
-// Tests SQLite's migrations in a group of three bare QuorumHosts.
+// Tests SQLite's trials and migrations in a group of three bare QuorumHosts.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -35,6 +35,31 @@ struct SqliteHost {
   std::unique_ptr<QuorumNode> node;
   std::unique_ptr<QuorumHost> host;
 };
+
+TEST_CASE("A host's group tries its records, and names a replica whose rows differ") {
+  const testing::TempDir root;
+  const std::vector<int> ports = testing::FreePorts(3);
+  std::map<int, std::unique_ptr<SqliteHost>> hosts;
+  for (const int id : {1, 2, 3}) {
+    QuorumHostOptions options;
+    options.cluster_name = "hosts";
+    options.members = absl::StrCat("1@127.0.0.1:", ports[0], " 2@127.0.0.1:", ports[1], " 3@127.0.0.1:", ports[2]);
+    options.id = NodeId(id);
+    options.storage = {.path = root / absl::StrCat(id), .segment_bytes = 1u << 20};
+    const SqliteOptions program{.directory = options.storage.path + "-state",
+                                .migrations = {"CREATE TABLE t (a); INSERT INTO t VALUES ('A')"},
+                                .set_up = SetUpWith(id == 3 ? "PRAGMA case_sensitive_like = ON" : "")};
+    hosts[id] = std::make_unique<SqliteHost>(options, program, /*founds=*/true);
+  }
+  REQUIRE(hosts[3]->SoonReads("SELECT count(*) FROM quorate_note WHERE id = 3", "1"));  // the key
+  for (const int id : {1, 2, 3})
+    CHECK_THAT(hosts[id]->Write("SELECT misspelt FROM t").ToString(), matchers::Contains("no such column"));
+  REQUIRE(hosts[1]->Write("DELETE FROM t WHERE a LIKE 'a'") == absl::OkStatus());
+  const auto is_named = [&] {
+    return std::ranges::count(hosts[3]->node->Describe().problems, "replica_unsound", &HealthProblem::kind) > 0;
+  };
+  CHECK(testing::WaitUntil(is_named, absl::Minutes(1)));
+}
 
 TEST_CASE("A host's group adds a column at once, and rebuilds a table when all voters have the room") {
   const testing::TempDir root;

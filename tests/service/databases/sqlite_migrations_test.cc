@@ -233,7 +233,7 @@ TEST_CASE("A migration without its Commit is lost whole") {
 TEST_CASE("SQLite refuses an edited schema, also in a database of release 0.5") {
   const testing::TempDir root;
   const auto run = [&](const std::string& schema) {
-    SqlReplica replica({.directory = root.path(), .schema = schema});
+    SqlReplica replica({.directory = root.path(), .schema = schema, .migrations = {""}});
     const absl::Status opened = replica.Open().status();
     return opened.ok() ? replica.Write("INSERT INTO users VALUES (1)") : opened.ToString();
   };
@@ -256,12 +256,15 @@ TEST_CASE("SQLite refuses an edited schema, also in a database of release 0.5") 
 
 TEST_CASE("A member converts its SQLite database, and a lost one replays each record by the rules of its offset") {
   const testing::TempDir root;
-  SqliteOptions options{.directory = root / "state", .schema = "CREATE TABLE t (a UNIQUE)"};
+  const SqliteOptions options{.directory = root / "state",
+                              .schema = "CREATE TABLE t (a UNIQUE)",
+                              .migrations = {"ALTER TABLE t ADD b; UPDATE t SET b = random()"}};
+  int32_t migrations_max = 0;
   const auto run = [&](const std::function<void(QuorumMember&)>& use) {
     SqlReplica replica(options);
     replica.handles_errors = true;
-    const auto member = OpenSoleMember(&replica, root / "quorum", /*keeps_log=*/true);
-    const auto is_migrated = [&] { return replica.applied_migrations() == std::ssize(options.migrations); };
+    const auto member = OpenSoleMember(&replica, root / "quorum", /*keeps_log=*/true, migrations_max);
+    const auto is_migrated = [&] { return replica.applied_migrations() == migrations_max; };
     REQUIRE(testing::WaitUntil([&] { return member->Read(is_migrated).value_or(false); }, absl::Minutes(1)));
     use(*member);
     CHECK(member->CompareReplicas(absl::Minutes(1)).value().AllAgree());
@@ -271,7 +274,7 @@ TEST_CASE("A member converts its SQLite database, and a lost one replays each re
           CHECK(member.Write("INSERT INTO t VALUES (1);;INSERT INTO t VALUES (1)").ok());
         }) == "1");
 
-  options.migrations = {"ALTER TABLE t ADD b; UPDATE t SET b = random()"};
+  migrations_max = 1;
   const std::string rows = run([](QuorumMember& member) {
     const absl::Status refused = member.Write("DELETE FROM t;;SELECT json('{')").status();
     CHECK(ReasonOf(refused) == Reason::kRefused);
@@ -315,8 +318,9 @@ TEST_CASE("Functions and collations are registered before SQLite's schema, and s
     std::fstream(root / "database.sqlite").seekp(std::stol(place)) << "damage";
     CHECK_THAT(AwaitCheckpoint(replica, copy.path()).ToString(), matchers::Contains("is damaged"));
   }
-  CHECK(OpeningOf({.directory = root.path(), .set_up = [](sqlite3*) { return absl::AbortedError("no"); }}) ==
-        "ABORTED: no");
+  CHECK(OpeningOf({.directory = root.path(), .migrations = {""}, .set_up = [](sqlite3*) {
+                     return absl::AbortedError("no");
+                   }}) == "ABORTED: no");
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Applies random SQL to replicas that differ in batching, restarts, installs, reads, time zone and clock. Their results
-// and digests must be equal, and none may halt or count as damaged. With an odd seed, the second rules begin at
-// migration 2.
+// and digests must be equal, and none may halt or count as damaged. Some replicas act as leaders: they try records that
+// never enter the log, undo those, and keep other trials. With an odd seed, the second rules begin at migration 2.
+// Every second pair of seeds has a key at offset 120.
 //
 // QUORATE_SQL_SEEDS=FIRST..LAST chooses the seeds. QUORATE_SQL_TRACE=FILE gets the results, to compare two releases of
 // SQLite.
@@ -128,11 +129,19 @@ std::string DrawSql(absl::string_view pattern, Random& random) {
         "DELETE FROM words_data",
         "DELETE FROM sqlite_stat1"}},
       {'l', {"$w", "$q", "WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) INSERT INTO $t (a) SELECT max(i) FROM n"}},
+      // Only for trials, which stop them.
+      {'u',
+       {"$r", "$r", "$y", "$b", "$d;;$u", "$y;;$u",
+        "$w;;WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT max(i) FROM n",
+        "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) INSERT INTO $t (a, b) SELECT 9 + i, zeroblob(9000) FROM "
+        "n",
+        "client:CREATE VIRTUAL TABLE terms USING fts5vocab (words, row); INSERT INTO words SELECT term, doc FROM terms",
+        "INSERT INTO words (words, rank) VALUES ('rank', 'bm25(0.$n, $n)');;$k"}},
       {'e', {"$v", "$v", "$n", "$n", "$f", "$f", "$e + $e", "$e || $e"}},
       {'f',
        {"random()", "abs(random()) % 5", "hex(randomblob($n))", "CURRENT_TIMESTAMP", "julianday()", "datetime($v)",
         "datetime('now', $m)", "strftime('%s', $v, $m)", "last_insert_rowid()", "changes()", "total_changes()",
-        "json($v)", "abs($v)"}},
+        "json($v)", "abs($v)", "pow($n, 0.$n)", "ln($v)"}},
       {'v',
        {"$n", "$n", "NULL", "0.5", "'now'", "'2020-02-29 23:00'", "'{\"k\": $n}'", "'{k: 1}'", "'{oops'", "x'00ff'",
         "9223372036854775807", "(-9223372036854775807 - 1)", "printf('%.5000c', 'x')"}},
@@ -184,16 +193,21 @@ struct SqlHabits {
   int days_ahead;
   uint64_t batch_max;
   uint64_t upset_percent;  // of the batches
+  uint64_t trial_percent;  // likewise
+  bool reconnects = true;  // false seeds a bug: a trial is only rolled back
 };
 
 class SqlLogRun {
  public:
   static constexpr int64_t kRecords = 400;
   static constexpr int64_t kRecordsPerMigration = 80;
+  static constexpr int64_t kKeyOffset = 120;
+  static constexpr int64_t kRecordsPerStretch = 40;  // no batch spans two
 
-  SqlLogRun(SqlTexts& log, bool has_rules_2, const SqlHabits& habits, uint64_t seed)
+  SqlLogRun(SqlTexts& log, unsigned log_seed, const SqlHabits& habits, uint64_t seed)
       : log_(log),
-        has_rules_2_(has_rules_2),
+        has_rules_2_(log_seed % 2 == 1),
+        has_key_(log_seed % 4 >= 2),
         habits_(habits),
         surroundings_(habits.zone, habits.days_ahead),
         random_(seed) {}
@@ -207,10 +221,16 @@ class SqlLogRun {
         Note(begin, {Migrate()});
         continue;
       }
-      const int64_t room = kRecordsPerMigration - begin % kRecordsPerMigration;
+      if (begin == kKeyOffset && has_key_) {
+        Commit();
+        Note(begin, {replica_->TakeKey()});
+        continue;
+      }
+      const int64_t room = kRecordsPerStretch - begin % kRecordsPerStretch;
       const int64_t count = std::min(room, 1 + static_cast<int64_t>(random_.Below(habits_.batch_max)));
       if (absl::StrContains(log_[begin], "EDGE")) FindEdge(log_[begin]);
-      Note(begin, replica_->ApplyAll({log_.begin() + begin, log_.begin() + begin + count}));
+      const SqlTexts batch(log_.begin() + begin, log_.begin() + begin + count);
+      Note(begin, random_.Below(100) < habits_.trial_percent ? Lead(batch) : WithHashes(replica_->ApplyAll(batch)));
       if (habits_.batch_max == 1 || random_.Below(3) != 0) Commit();
       if (random_.Below(100) < habits_.upset_percent) Upset();
       REQUIRE(replica_->ProbeDatabaseFiles() == absl::OkStatus());
@@ -228,7 +248,48 @@ class SqlLogRun {
  private:
   void Commit() { REQUIRE(replica_->Conclude("") == ""); }
 
-  // Each trial ends in a mistake, and so changes nothing.
+  // For the records that have just run.
+  SqlTexts WithHashes(SqlTexts results) {
+    Offset offset(replica_->next - std::ssize(results));
+    for (std::string& result : results) {
+      if (const uint64_t hash = replica_->HashOfChanges(offset, offset + 1)) absl::StrAppend(&result, " #", hash);
+      ++offset;
+    }
+    return results;
+  }
+
+  void Undo(int64_t begin) {
+    replica_->next = begin;
+    if (habits_.reconnects) {
+      REQUIRE(replica_->UndoTrial() == absl::OkStatus());
+    } else {
+      sqlite3_exec(replica_->db(), "ROLLBACK", nullptr, nullptr, nullptr);
+      Commit();
+    }
+  }
+
+  SqlTexts Lead(const SqlTexts& batch) {
+    Commit();
+    const int64_t begin = replica_->next;
+    const SqlTexts lost = {DrawSql("$u", random_), DrawSql("$u", random_)};
+    const std::string fate = replica_->TryAll(lost, SqlReplica::AfterChecks(300, 1 << 20))[0];
+    INFO(lost[0] << " and " << lost[1] << " give " << fate);
+    REQUIRE_FALSE(fate.starts_with("halt"));
+    if (fate == "untried") {
+      replica_->next = begin;
+      return WithHashes(replica_->ApplyAll(batch));
+    }
+    Undo(begin);
+    SqlTexts tried = WithHashes(replica_->TryAll(batch));
+    if (random_.Below(2) == 0) {
+      Commit();
+      return tried;
+    }
+    Undo(begin);
+    return WithHashes(replica_->ApplyAll(batch));
+  }
+
+  // Each attempt ends in a mistake, and so changes nothing.
   void FindEdge(std::string& text) {
     const auto with = [&](int rows) { return absl::StrReplaceAll(text, {{"EDGE", std::to_string(rows)}}); };
     int most = 0;
@@ -291,6 +352,7 @@ class SqlLogRun {
 
   SqlTexts& log_;
   const bool has_rules_2_;
+  const bool has_key_;
   const SqlHabits habits_;
   const SqlSurroundings surroundings_;
   const testing::TempDir root_;
@@ -299,6 +361,27 @@ class SqlLogRun {
   std::unique_ptr<SqlReplica> replica_;
   SqlTexts results_;
 };
+
+SqlTexts DrawSqlLog(unsigned seed, Random& random) {
+  SqlTexts log;
+  while (std::ssize(log) < SqlLogRun::kRecords) {
+    const bool has_rules_2 = seed % 4 != 0 && std::ssize(log) > 2 * SqlLogRun::kRecordsPerMigration;
+    log.push_back(DrawSql(has_rules_2 && random.Below(6) == 0 ? "$b" : "$r", random));
+  }
+  log.emplace_back("the digest");
+  return log;
+}
+
+TEST_CASE("Random SQL shows a trial that is only rolled back") {
+  bool differs = false;
+  for (unsigned seed = 2; !differs && seed < 100; seed += 4) {
+    Xoshiro random(seed);
+    SqlTexts log = DrawSqlLog(seed, random);
+    const SqlTexts expected = SqlLogRun(log, seed, {"UTC0", 0, 1, 0, 0}, random.Next()).Run();
+    differs = SqlLogRun(log, seed, {"UTC0", 0, 1, 0, 100, /*reconnects=*/false}, random.Next()).Run() != expected;
+  }
+  CHECK(differs);
+}
 
 TEST_CASE("Random SQL gives equal results and digests on unlike replicas") {
   unsigned first = 1, last = 8;
@@ -309,13 +392,8 @@ TEST_CASE("Random SQL gives equal results and digests on unlike replicas") {
   for (unsigned seed = first; seed <= last; ++seed) {
     INFO("QUORATE_SQL_SEEDS=" << seed << ".." << seed);
     Xoshiro random(seed);
-    SqlTexts log;
-    while (std::ssize(log) < SqlLogRun::kRecords) {
-      const bool has_rules_2 = seed % 2 == 1 && std::ssize(log) > 2 * SqlLogRun::kRecordsPerMigration;
-      log.push_back(DrawSql(has_rules_2 && random.Below(6) == 0 ? "$b" : "$r", random));
-    }
-    log.emplace_back("the digest");
-    const SqlTexts expected = SqlLogRun(log, seed % 2 == 1, {"UTC0", 0, 1, 0}, random.Next()).Run();
+    SqlTexts log = DrawSqlLog(seed, random);
+    const SqlTexts expected = SqlLogRun(log, seed, {"UTC0", 0, 1, 0, 0}, random.Next()).Run();
     int refused = 0, applied = 0;
     for (size_t i = 0; i < log.size(); ++i) {
       trace << seed << " " << i << " " << log[i] << " => " << absl::CHexEscape(expected[i]) << "\n";
@@ -323,8 +401,8 @@ TEST_CASE("Random SQL gives equal results and digests on unlike replicas") {
       applied += !expected[i].starts_with("refused") && !expected[i].starts_with("handled");
     }
     CHECK(std::min(refused, applied) > SqlLogRun::kRecords / 5);
-    for (const SqlHabits& habits : {SqlHabits{"EAST-9", 400, 60, 10}, SqlHabits{"WEST7", -9000, 6, 40}}) {
-      const SqlTexts results = SqlLogRun(log, seed % 2 == 1, habits, random.Next()).Run();
+    for (const SqlHabits& habits : {SqlHabits{"EAST-9", 400, 60, 10, 30}, SqlHabits{"WEST7", -9000, 6, 40, 50}}) {
+      const SqlTexts results = SqlLogRun(log, seed, habits, random.Next()).Run();
       for (size_t i = 0; i < log.size(); ++i) {
         INFO(habits.zone << ", " << i << ": " << log[i]);
         REQUIRE(results[i] == expected[i]);

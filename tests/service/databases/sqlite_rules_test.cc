@@ -413,26 +413,27 @@ TEST_CASE("A member logs its database's warnings, each once") {
   struct Lines final : LogSink {
     [[nodiscard]] bool Enabled(LogLevel level) const override { return level == LogLevel::kWarning; }
     void Write(LogLevel, absl::string_view, absl::string_view line) override {
-      unguarded += absl::StrContains(line, "event=database_warning") && absl::StrContains(line, "no migrations");
+      unsafe += absl::StrContains(line, "event=database_warning") && absl::StrContains(line, "synchronous");
       misleading += absl::StrContains(line, "event=migration_warning number=2");
     }
-    std::atomic<int> unguarded = 0, misleading = 0;
+    std::atomic<int> unsafe = 0, misleading = 0;
   };
-  const bool has_migrations = GENERATE(false, true);
   const testing::TempDir root;
   const auto lines = std::make_shared<Lines>();
   const SqlTexts migrations = {kRoleTables, "PRAGMA foreign_keys = ON; REPLACE INTO roles (id) VALUES (1)"};
-  SqlReplica replica({.directory = root / "state", .migrations = has_migrations ? migrations : SqlTexts()});
+  SqlReplica replica(
+      {.directory = root / "state", .migrations = migrations, .set_up = SetUpWith("PRAGMA synchronous = 0")});
   QuorumMemberOptions options{
       .cluster_name = "databases", .members = absl::StrCat("1@127.0.0.1:", testing::FreePorts(1)[0]), .id = NodeId(1)};
   options.storage.path = root / "quorum";
   options.log_sink = lines;
+  options.quorum.level_max = 6;  // at level 7, that migration fails
   options.disk_state_machine = &replica;
   const auto member = QuorumMember::OpenTcp(std::move(options)).value();
   REQUIRE(member->WaitUntilReady(absl::Minutes(1)).ok());
   REQUIRE(member->Write("SELECT 1").ok());
-  CHECK(lines->unguarded == (has_migrations ? 0 : 1));
-  CHECK(lines->misleading == (has_migrations ? 1 : 0));
+  CHECK(lines->unsafe == 1);
+  CHECK(lines->misleading == 1);
 }
 
 }  // namespace

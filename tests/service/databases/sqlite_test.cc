@@ -15,7 +15,9 @@ namespace {
 // A record with a space is a careless statement, and any other is a new row.
 struct SqliteWords final : SqliteStateMachine {
   explicit SqliteWords(const std::string& directory, const std::string& more_schema = "")
-      : SqliteStateMachine({.directory = directory, .schema = more_schema + "CREATE TABLE words (word NOT NULL)"}) {}
+      : SqliteStateMachine({.directory = directory,
+                            .schema = more_schema + "CREATE TABLE words (word NOT NULL)",
+                            .migrations = {""}}) {}
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     if (record.data.find(' ') == absl::string_view::npos)
       return RunSql("INSERT INTO words VALUES (?)", {record.data}).status();
@@ -32,6 +34,16 @@ struct SqliteWords final : SqliteStateMachine {
 };
 
 TEST_CASE("The SQLite adapter passes the conformance suite") { CheckConformance<SqliteWords>(); }
+
+TEST_CASE("SQLite refuses a program without migrations, and names the step") {
+  struct Unmigrated final : SqliteStateMachine {
+    using SqliteStateMachine::SqliteStateMachine;
+    absl::Status ApplyRecord(const CommittedRecord& /*record*/) override { return absl::OkStatus(); }
+  };
+  const testing::TempDir root;
+  CHECK_THAT(Unmigrated({.directory = root.path(), .schema = "CREATE TABLE t (a)"}).Open().status().ToString(),
+             matchers::Contains("add a first migration"));
+}
 
 TEST_CASE("SQLite stores nothing without the note") {
   const testing::TempDir root;

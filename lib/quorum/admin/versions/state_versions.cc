@@ -25,6 +25,7 @@ std::optional<raft::SessionRecordType> TypeOfLoneRecord(const Batch& batch) {
 
 std::string EncodeVersionRecord(const VersionRecord& record) {
   using Type = raft::SessionRecordType;
+  if (!record.key.empty()) return absl::StrCat(raft::SessionRecordPrefix(Type::kDatabaseKey), record.key);
   const bool migrates = record.migration > 0;
   std::string out = raft::SessionRecordPrefix(migrates ? Type::kMigration : Type::kNamedVersion);
   AppendLittleEndian(migrates ? record.migration : record.host_version, &out);
@@ -36,17 +37,20 @@ std::string EncodeVersionRecord(const VersionRecord& record) {
 
 bool HasVersionRecord(const Batch& batch) {
   const std::optional<raft::SessionRecordType> type = TypeOfLoneRecord(batch);
-  return type == raft::SessionRecordType::kNamedVersion || type == raft::SessionRecordType::kMigration;
+  return type == raft::SessionRecordType::kNamedVersion || type == raft::SessionRecordType::kMigration ||
+         type == raft::SessionRecordType::kDatabaseKey;
 }
 
 absl::StatusOr<VersionRecord> DecodeVersionRecord(const Batch& batch) {
-  ByteReader in(batch.Records().front());
-  in.Take<uint32_t>();
+  const absl::string_view body = batch.Records().front().substr(sizeof(uint32_t));
+  const bool is_key = TypeOfLoneRecord(batch) == raft::SessionRecordType::kDatabaseKey;
+  if (is_key && body.size() == kDatabaseKeyBytes) return VersionRecord{.key = body};
+  ByteReader in(body);
   const auto number = in.Take<int32_t>();
   VersionRecord record{.host_version = number};
   if (TypeOfLoneRecord(batch) == raft::SessionRecordType::kMigration)
     record = {0, number, in.Take<uint8_t>() != 0, in.TakeString<uint32_t>(kMigrationBytesMax)};
-  if (in.AtEnd() && number > 0) return record;
+  if (!is_key && in.AtEnd() && number > 0) return record;
   return MakeError(Reason::kCorruption, Outcome::kUnknown,
                    absl::StrCat("the record at offset ", batch.base_offset().value(), " is no valid version record"));
 }
@@ -60,7 +64,9 @@ std::string EncodeVersions(const StateVersions& versions) {
   AppendLittleEndian(versions.refusals_hash, &out);
   AppendLittleEndian(versions.failed_hash, &out);
   AppendLittleEndian(static_cast<uint32_t>(versions.failure.size()), &out);
-  return out + versions.failure;
+  out += versions.failure;
+  if (versions.has_key) AppendLittleEndian(versions.changes_hash, &out);
+  return out;
 }
 
 absl::StatusOr<StateVersions> DecodeVersions(absl::string_view bytes) {
@@ -69,6 +75,8 @@ absl::StatusOr<StateVersions> DecodeVersions(absl::string_view bytes) {
   StateVersions versions{in.Take<int32_t>(), in.Take<int32_t>(), in.Take<uint64_t>(), in.Take<uint64_t>(),
                          in.Take<uint64_t>()};
   versions.failure = std::string(in.TakeString<uint32_t>(limits::kPeerTextBytesMax));
+  versions.has_key = in.ok() && !in.AtEnd();
+  if (versions.has_key) versions.changes_hash = in.Take<uint64_t>();
   if (in.AtEnd() && versions.migrations >= 0) return versions;
   return MakeError(Reason::kCorruption, Outcome::kUnknown, "the stored versions of the state are malformed");
 }

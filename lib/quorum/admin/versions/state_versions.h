@@ -23,18 +23,21 @@ namespace quorate::quorum {
 
 // ---- The log ----
 
-// It names a host version, or else it is a migration.
+inline constexpr size_t kDatabaseKeyBytes = 32;
+
+// It names a host version, or is a migration, or has the database's key.
 struct VersionRecord {
   int32_t host_version = 0;
   int32_t migration = 0;
   bool is_last = false;  // of the migrations that its leader wanted
   absl::string_view text = {};
+  absl::string_view key = {};
 };
 
 std::string EncodeVersionRecord(const VersionRecord& record);
 // Such a record has a batch of its own.
 bool HasVersionRecord(const Batch& batch);
-// The text points into the batch.
+// The views point into the batch.
 absl::StatusOr<VersionRecord> DecodeVersionRecord(const Batch& batch);
 
 // ---- The state ----
@@ -48,12 +51,18 @@ uint64_t ExtendMigrationsHash(uint64_t before, absl::string_view text);
 // StateVersions::refusals_hash is the sum of these, so its earlier values follow by subtraction.
 uint64_t HashOfRefusal(Offset offset);
 
+// What one record or batch has added to StateVersions::effects_hash.
+struct HashedEffect {
+  Offset offset = {};
+  uint64_t hash = 0;
+};
+
 // What the apply thread tells the strand.
 struct VersionsReport {
   StateVersions versions = {};
-  bool is_new = true;                // the quorum has had no write, and hasn't completed its first migrations
-  std::vector<Offset> refused = {};  // since the last report
-  Offset replaced_at = kNoOffset;    // where the state was opened or loaded, if that is the news
+  bool is_new = true;                      // the quorum has had no write, and hasn't completed its first migrations
+  std::vector<HashedEffect> effects = {};  // since the last report
+  Offset replaced_at = kNoOffset;          // where the state was opened or loaded, if that is the news
 };
 
 // ---- The program ----

@@ -14,7 +14,10 @@ constexpr absl::Duration kProgramsTick = absl::Seconds(2);
 constexpr absl::Duration kProgramsTickOfNewQuorum = absl::Milliseconds(500);
 constexpr absl::Duration kProgramAnswerLife = absl::Seconds(5);
 constexpr absl::Duration kMigrationRoomPeriod = absl::Seconds(1);
-constexpr size_t kRememberedRefusalsMax = 4096;
+// A question names an offset that was applied a tick ago, and its asker may lag.
+constexpr absl::Duration kEffectLife = absl::Seconds(10);
+constexpr size_t kEffectsKeptMin = 64;
+constexpr size_t kEffectsKeptMax = 1u << 17;
 
 // Whether a new quorum has neither tables from its program, nor restored or existing data.
 bool LacksFirstSchema(const EngineContext& context, const OwnProgram& program, const StateVersions& versions) {
@@ -63,12 +66,18 @@ void VoterPrograms::Note(VersionsReport report) {
   versions_ = std::move(report.versions);
   is_new_ = report.is_new;
   rooms_.erase(rooms_.begin(), rooms_.lower_bound(next()));
-  asks_ |= versions_.refusals_hash != 0;
-  refused_.insert(refused_.end(), report.refused.begin(), report.refused.end());
-  for (; refused_.size() > kRememberedRefusalsMax; refused_.pop_front()) refused_from_ = refused_.front() + 1;
+  asks_ |= versions_.effects_hash() != 0;
+  calls_.trials().SetLacksKey(versions_.migrations > 0 && !versions_.has_key);
+  const Instant now = context_.Now();
+  for (const HashedEffect& effect : report.effects) effects_.push_back({effect, now});
+  while (effects_.size() > kEffectsKeptMax ||
+         (effects_.size() > kEffectsKeptMin && now - effects_.front().noted_at > kEffectLife)) {
+    effects_from_ = std::max(effects_from_, effects_.front().offset + 1);
+    effects_.pop_front();
+  }
   if (report.replaced_at == kNoOffset) return;
-  refused_.clear();
-  refused_from_ = report.replaced_at;
+  effects_.clear();
+  effects_from_ = report.replaced_at;
   answers_.clear();
   has_news_ = is_question_due_ = true;
 }
@@ -90,10 +99,10 @@ bool VoterPrograms::MustShortenLog() const {
          context_.options.snapshots.log_bytes > 0;
 }
 
-std::optional<uint64_t> VoterPrograms::RefusalsBelow(Offset end) const {
-  if (end <= Offset(0) || end < refused_from_ || end > feed_.applied_end()) return std::nullopt;
-  uint64_t hash = versions_.refusals_hash;
-  for (auto at = refused_.rbegin(); at != refused_.rend() && *at >= end; ++at) hash -= HashOfRefusal(*at);
+std::optional<uint64_t> VoterPrograms::EffectsBelow(Offset end) const {
+  if (end <= Offset(0) || end < effects_from_ || end > feed_.applied_end()) return std::nullopt;
+  uint64_t hash = versions_.effects_hash();
+  for (auto at = effects_.rbegin(); at != effects_.rend() && at->offset >= end; ++at) hash -= at->hash;
   return hash;
 }
 
@@ -108,6 +117,25 @@ void VoterPrograms::NoteRoom(int32_t migration, const std::string& lack) {
   const Room before = std::exchange(rooms_[migration], Room{context_.Now(), lack});
   for (const auto& [peer, respond] : before.responses) respond();
   has_news_ = true;
+}
+
+void VoterPrograms::NoteDatabaseRoom(uint64_t bytes) {
+  database_room_ = bytes;
+  if (context_.runs()) LimitTrials();
+}
+
+// A voter that is down takes no records now, and may come back with another disk.
+void VoterPrograms::LimitTrials() {
+  uint64_t least = database_room_;
+  for (const auto& [peer, answer] : answers_) {
+    if (IsUp(peer)) least = std::min(least, answer.database_room);
+  }
+  calls_.trials().SetRoom(least);
+}
+
+// A host has a link to an observer's host, but its group has no connection to the observer.
+bool VoterPrograms::IsUp(NodeId peer) const {
+  return context_.tenancy == nullptr ? peers_.IsConnected(peer) : !context_.tenancy->IsHostDown(peer);
 }
 
 VoterPrograms::Stance VoterPrograms::StanceByRoom(int32_t migration) const {
@@ -135,6 +163,12 @@ void VoterPrograms::OnConnected(NodeId peer) {
 void VoterPrograms::Step() {
   if (const bool leads = IsActiveLeader(); std::exchange(was_leader_, leads) != leads)
     has_news_ = is_question_due_ = true;
+  if (versions_.migrations > 0 && NeedsKey()) AppendKey();
+  // A voter may have made room since its answer.
+  if (calls_.trials().TakeLackOfRoom()) {
+    for (auto& [peer, answer] : answers_) answer.compared_at = Offset();
+    is_question_due_ = true;
+  }
   const bool has_asked = std::exchange(is_question_due_, false) && Ask();
   if (std::exchange(has_news_, false)) {
     AppendMigration();
@@ -199,18 +233,19 @@ void VoterPrograms::Respond(const SideMessage& question) {
       };
     }
   }
-  const std::optional<uint64_t> refusals = RefusalsBelow(end);
+  const std::optional<uint64_t> effects = EffectsBelow(end);
   std::string bytes;
   AppendLittleEndian(asked_at, &bytes);
   AppendLittleEndian(migration, &bytes);
-  AppendLittleEndian((refusals.has_value() ? end : kNoOffset).value(), &bytes);
-  AppendLittleEndian(refusals.value_or(0), &bytes);
+  AppendLittleEndian((effects.has_value() ? end : kNoOffset).value(), &bytes);
+  AppendLittleEndian(effects.value_or(0), &bytes);
   AppendLittleEndian(static_cast<uint8_t>(stance), &bytes);
   PutSized(program_ == nullptr ? "" : program_->release(), &bytes);
   if (stance == Stance::kLacksRoom) PutSized(rooms_[migration].lack, &bytes);
   if (settings_hash != 0 && program_ != nullptr) {
     const DatabaseSettings& own = program_->settings();
     PutSized(own.hash() == settings_hash ? "" : own.bytes(), &bytes);
+    if (context_.core->level().committed >= kDatabaseKeyLevel) AppendLittleEndian(database_room_, &bytes);
   }
   link_.Answer(question.from, SideTopic::kProgram, bytes);
 }
@@ -221,7 +256,7 @@ void VoterPrograms::Receive(const SideMessage& message) {
   const Instant asked_at = Instant::FromNanos(in.Take<int64_t>());
   const auto migration = in.Take<int32_t>();
   const Offset end(in.Take<int64_t>());
-  const auto refusals = in.Take<uint64_t>();
+  const auto effects = in.Take<uint64_t>();
   const auto stance = static_cast<Stance>(in.Take<uint8_t>());
   const absl::string_view release = in.TakeString<uint32_t>(limits::kPeerTextBytesMax);
   const absl::string_view lack = stance == Stance::kLacksRoom ? in.TakeString<uint32_t>(limits::kPeerTextBytesMax) : "";
@@ -234,13 +269,16 @@ void VoterPrograms::Receive(const SideMessage& message) {
   answer.lack_of_room = std::string(lack);
   answer.release = std::string(release);
   answer.other_settings = program_->settings().DifferencesFrom(in.TakeString<uint32_t>(DatabaseSettings::kBytesMax));
+  const auto room = in.Take<uint64_t>();
+  answer.database_room = in.ok() ? room : UINT64_MAX;
+  LimitTrials();
   has_news_ = true;
-  const std::optional<uint64_t> own = RefusalsBelow(end);
+  const std::optional<uint64_t> own = EffectsBelow(end);
   if (!own.has_value()) return;
   answer.compared_at = end;
-  answer.refusals_hash = refusals;
-  answer.refusals_differ = refusals != *own;
-  if (answer.refusals_differ) JudgeRefusals(answer);
+  answer.effects_hash = effects;
+  answer.effects_differ = effects != *own;
+  if (answer.effects_differ) JudgeEffects(answer);
 }
 
 // ---- Migrations ----
@@ -250,9 +288,7 @@ VoterPrograms::Stance VoterPrograms::StanceOf(NodeId peer) const {
   const auto found = answers_.find(peer);
   if (found == answers_.end() || found->second.migration != next()) return Stance::kUnknown;
   const Answer& answer = found->second;
-  // A host has a link to an observer's host, but its group has no connection to the observer.
-  const bool is_up = context_.tenancy == nullptr ? peers_.IsConnected(peer) : !context_.tenancy->IsHostDown(peer);
-  const bool is_fresh = is_up && answer.asked_at > context_.Now() + -kProgramAnswerLife;
+  const bool is_fresh = IsUp(peer) && answer.asked_at > context_.Now() + -kProgramAnswerLife;
   return is_fresh || answer.stance != Stance::kHas ? answer.stance : Stance::kUnknown;
 }
 
@@ -289,9 +325,30 @@ std::string VoterPrograms::FindObstacle() const {
   return std::string(calls_.CheckRoom(program_->TextOf(next()).size(), /*frees_space=*/false).message());
 }
 
+bool VoterPrograms::NeedsKey() const {
+  return calls_.trials().is_enabled() && !versions_.has_key && context_.core->level().latest >= kDatabaseKeyLevel;
+}
+
+bool VoterPrograms::AwaitsOwnRecord() const {
+  return appended_.epoch == context_.core->epoch() && appended_.end > feed_.applied_end();
+}
+
+// M-245: every voter has a database by now, or is about to get the first migration.
+void VoterPrograms::AppendKey() {
+  if (!IsActiveLeader() || !calls_.MayAppend() || AwaitsOwnRecord()) return;
+  if (context_.core->level().committed < kDatabaseKeyLevel) return;
+  std::string key;
+  while (key.size() < kDatabaseKeyBytes) AppendLittleEndian(context_.dependencies.random->Next(), &key);
+  const absl::StatusOr<Offset> offset = calls_.AppendOwn(EncodeVersionRecord({.key = key}));
+  if (!offset.ok()) return;
+  appended_ = {context_.core->epoch(), *offset + 1};
+  context_.Log(LogLevel::kInfo, "quorum", absl::StrCat("event=database_key_proposed offset=", offset->value()));
+  context_.strand.Run([] {});  // performs the core's effects
+}
+
 void VoterPrograms::AppendMigration() {
   if (next() > LastWanted() || !IsActiveLeader() || context_.stopping || !calls_.MayAppend()) return;
-  if (appended_.epoch == context_.core->epoch() && appended_.end > feed_.applied_end()) {
+  if (AwaitsOwnRecord()) {
     has_news_ = true;  // the next one follows as soon as this one is applied
     return;
   }
@@ -300,6 +357,10 @@ void VoterPrograms::AppendMigration() {
     const std::string gist = line.substr(0, line.find(':'));  // the free space keeps changing
     if (!is_new_ && std::exchange(logged_obstacle_, gist) != gist) context_.Log(LogLevel::kInfo, "quorum", line);
     return;
+  }
+  if (NeedsKey()) {
+    has_news_ = true;  // the migration follows the key, and so runs by its rules
+    return AppendKey();
   }
   const absl::StatusOr<Offset> offset = calls_.AppendOwn(
       EncodeVersionRecord({.migration = next(), .is_last = next() == LastWanted(), .text = program_->TextOf(next())}));
@@ -330,12 +391,12 @@ void VoterPrograms::HoldCalls() {
 // ---- Differences ----
 
 // M-243
-void VoterPrograms::JudgeRefusals(const Answer& newest) {
+void VoterPrograms::JudgeEffects(const Answer& newest) {
   const std::vector<Voter>& voters = context_.core->voters();
   const auto alike = std::ranges::count_if(voters, [&](const Voter& voter) {
     const auto found = answers_.find(voter.key.id);
     return found != answers_.end() && found->second.compared_at == newest.compared_at &&
-           found->second.refusals_hash == newest.refusals_hash;
+           found->second.effects_hash == newest.effects_hash;
   });
   if (2 * alike > std::ssize(voters) && context_.flaw != StateFlaw::kDiffers)
     context_.sink->Judged(newest.compared_at, /*differs=*/true, [] {});
@@ -379,14 +440,14 @@ void VoterPrograms::ReportProblems() {
   } else {
     problems.Clear("releases_differ");
   }
-  const auto differing =
-      std::ranges::count_if(answers_, [](const auto& entry) { return entry.second.refusals_differ; });
+  const auto differing = std::ranges::count_if(answers_, [](const auto& entry) { return entry.second.effects_differ; });
   if (differing == 0 || 2 * differing < std::ssize(context_.core->voters()))
     return problems.Clear("replica_differs", "refusals");
-  problems.Raise(
-      MakeProblem("replica_differs", absl::StrCat("node ", self, " has refused other records or migrations than ",
-                                                  differing, " of the voters")),
-      "refusals");
+  problems.Raise(MakeProblem("replica_differs",
+                             absl::StrCat("node ", self,
+                                          " has changed other rows, or has refused other records or migrations than ",
+                                          differing, " of the voters")),
+                 "refusals");
 }
 
 }  // namespace quorate::quorum

@@ -1,8 +1,9 @@
 // File: quorum/admin/versions/voter_programs.h
 //
 // Asks the voters what their programs have (docs/internals/application-versions.md). By the answers, a leader appends
-// the next migration, a new quorum holds its calls back, and a member learns that it has refused other records than
-// the rest. Only a member with migrations asks, and only while something is open, so an idle group stays silent.
+// the next migration and limits its trials, a new quorum holds its calls back, and a member learns that it has refused
+// other records than the rest, or changed other rows. Only a member with migrations asks, and only while something is
+// open, so an idle group stays silent.
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_ADMIN_VERSIONS_VOTER_PROGRAMS_H_
@@ -35,6 +36,7 @@ class VoterPrograms {
   void SetProgram(const OwnProgram* program, std::function<void()> shorten_log,
                   std::function<void(int32_t)> check_room);
   void NoteRoom(int32_t migration, const std::string& lack);
+  void NoteDatabaseRoom(uint64_t bytes);
   // It precedes the report that those records are applied.
   void Note(VersionsReport report);
   void Receive(const SideMessage& message);
@@ -51,10 +53,14 @@ class VoterPrograms {
     Stance stance = Stance::kUnknown;
     std::string release = {};
     Offset compared_at = {};
-    uint64_t refusals_hash = 0;
-    bool refusals_differ = false;
+    uint64_t effects_hash = 0;
+    bool effects_differ = false;
+    uint64_t database_room = UINT64_MAX;
     std::string lack_of_room = {};
     std::string other_settings = {};  // in words; empty if they are equal, or the peer doesn't tell
+  };
+  struct RecentEffect : HashedEffect {
+    Instant noted_at;
   };
   struct Room {
     std::optional<Instant> checked_at = {};
@@ -69,8 +75,9 @@ class VoterPrograms {
   [[nodiscard]] bool IsActiveLeader() const;
   [[nodiscard]] bool MustShortenLog() const;
   [[nodiscard]] std::set<NodeId> OtherVoters() const;
+  [[nodiscard]] bool IsUp(NodeId peer) const;
   [[nodiscard]] Stance StanceOf(NodeId peer) const;
-  [[nodiscard]] std::optional<uint64_t> RefusalsBelow(Offset end) const;
+  [[nodiscard]] std::optional<uint64_t> EffectsBelow(Offset end) const;
   [[nodiscard]] Stance StanceByRoom(int32_t migration) const;
   // An obstacle that the end of a roll doesn't remove; empty if there is none.
   [[nodiscard]] std::string FindLastingObstacle() const;
@@ -84,8 +91,12 @@ class VoterPrograms {
   bool Ask();
   void Respond(const SideMessage& question);
   void AppendMigration();
+  [[nodiscard]] bool NeedsKey() const;
+  [[nodiscard]] bool AwaitsOwnRecord() const;
+  void AppendKey();
+  void LimitTrials();
   void HoldCalls();
-  void JudgeRefusals(const Answer& newest);
+  void JudgeEffects(const Answer& newest);
   void ReportProblems();
   void ReportOtherSettings();
 
@@ -102,8 +113,9 @@ class VoterPrograms {
   bool asks_ = false;
   StateVersions versions_;
   bool is_new_ = true;
-  std::list<Offset> refused_;  // all from `refused_from_` on
-  Offset refused_from_;
+  std::list<RecentEffect> effects_;  // all from `effects_from_` on
+  Offset effects_from_;
+  uint64_t database_room_ = UINT64_MAX;
 
   std::map<NodeId, Answer> answers_;
   Offset compare_at_;  // what was applied a tick ago, so that the others have applied it too
@@ -111,7 +123,7 @@ class VoterPrograms {
   bool is_question_due_ = false;
   bool is_tick_due_ = false;
   bool was_leader_ = false;
-  LogPosition appended_;  // the end of this node's last migration
+  LogPosition appended_;  // the end of this node's last migration or key
   std::string logged_obstacle_;
 };
 

@@ -120,7 +120,7 @@ absl::Status Applier::Add(const Batch& batch, absl::Span<const ProposalWaiterPtr
   }
   added_ = {batch.epoch(), batch.end_offset()};
   AdvanceTime(batch);
-  WaitingBatch& waiting = batches_.emplace_back(WaitingBatch{waiters, batch.base_offset()});
+  WaitingBatch& waiting = batches_.emplace_back(WaitingBatch{waiters, batch.base_offset(), batch.end_offset()});
   if (raft::CarriesProposals(batch)) return AddSessionBatch(batch, &waiting);
   if (batch.kind() != BatchKind::kData) return absl::OkStatus();
   if (!waiters.empty()) waiting.results.resize(batch.record_count());
@@ -180,8 +180,8 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
   return absl::OkStatus();
 }
 
-absl::Time Applier::AddedTime() const {
-  return level_ >= kRecordTimeLevel && added_time_ms_ > 0 ? absl::FromUnixMillis(added_time_ms_) : absl::InfinitePast();
+absl::Time Applier::TimeOf(int64_t stamp_ms) const {
+  return level_ >= kRecordTimeLevel && stamp_ms > 0 ? absl::FromUnixMillis(stamp_ms) : absl::InfinitePast();
 }
 
 void Applier::AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results) {
@@ -193,16 +193,18 @@ void Applier::AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string
 }
 
 absl::Status Applier::Flush() {
-  if (batches_.empty()) return absl::OkStatus();
+  if (batches_.empty()) return trial_.Undo();
   if (refusals_.size() < records_.size()) refusals_.resize(records_.size());
   for (size_t i = 0; i < records_.size(); ++i) records_[i].refusal = &refusals_[i];
-  for (absl::Span<const CommittedRecord> left = records_; !left.empty();) {
+  const absl::StatusOr<bool> has_run = trial_.Settle(records_);
+  if (!has_run.ok()) return has_run.status();
+  for (absl::Span<const CommittedRecord> left = records_; !*has_run && !left.empty();) {
     const absl::Span<const CommittedRecord> some = left.subspan(0, call_size_.records());
     if (absl::Status applied = CallApply(some); !applied.ok()) return applied;
     left.remove_prefix(some.size());
     if (!left.empty()) parts_.owner->BetweenCalls(left.front().offset, /*is_inside_batch=*/true);
   }
-  if (!records_.empty()) NoteRefusals();
+  if (absl::Status noted = records_.empty() ? absl::OkStatus() : NoteEffects(); !noted.ok()) return noted;
   for (const Admitted& proposal : admitted_) {
     sessions_.KeepResults(proposal.id, {proposal.results.begin(), proposal.results.end()});
   }
@@ -279,6 +281,24 @@ void Applier::Complete(WaitingBatch& batch) {
   }
 }
 
+// ---- Trials ----
+
+TrialVerdict Applier::Try(const TrialOrder& order) {
+  if (absl::Status stopped = parts_.owner->WhyNotApplied(); !stopped.ok()) return {.failure = std::move(stopped)};
+  const Instant began = parts_.clock->Now();
+  absl::StatusOr<TrialVerdict> verdict = trial_.Run(order, TimeOf(std::max(added_time_ms_, order.stamp_ms)), sessions_);
+  parts_.owner->Worked(began, parts_.clock->Now());
+  if (verdict.ok()) return *std::move(verdict);
+  parts_.owner->Fail(verdict.status());
+  UndoTrial();
+  return {.failure = verdict.status()};
+}
+
+void Applier::UndoTrial() {
+  const absl::Status undone = trial_.Undo();
+  if (!undone.ok() && !*parts_.abandoned) parts_.owner->Fail(undone);
+}
+
 // ---- Versions ----
 
 void Applier::ResumeAt(LogPosition stored, VersionsReport versions) {
@@ -288,24 +308,39 @@ void Applier::ResumeAt(LogPosition stored, VersionsReport versions) {
   ReportVersions({}, stored.end);
 }
 
-void Applier::ReportVersions(std::vector<Offset> refused, Offset replaced_at) {
+void Applier::ReportVersions(std::vector<HashedEffect> effects, Offset replaced_at) {
   if (parts_.database == nullptr) return;
   parts_.database->SetVersions(versions_, is_new_);
-  parts_.owner->VersionsChanged({versions_, is_new_, std::move(refused), replaced_at});
+  parts_.owner->VersionsChanged({versions_, is_new_, std::move(effects), replaced_at});
 }
 
 // Before the first migration, a member of an earlier release may pass the state on, and would drop the hash.
-void Applier::NoteRefusals() {
-  std::vector<Offset> refused;
+absl::Status Applier::NoteEffects() {
+  std::vector<HashedEffect> effects;
   for (const CommittedRecord& record : records_) {
     if (record.result != nullptr) EncodeRefusal(*record.refusal, level_, record.result);
     if (record.refusal->ok()) continue;
     *record.refusal = absl::OkStatus();
     if (versions_.migrations == 0) continue;
     versions_.refusals_hash += HashOfRefusal(record.offset);
-    refused.push_back(record.offset);
+    effects.push_back({record.offset, HashOfRefusal(record.offset)});
   }
-  if (std::exchange(is_new_, false) || !refused.empty()) ReportVersions(std::move(refused));
+  // Members compare at the ends of batches, which each of them groups in another way.
+  for (const WaitingBatch& batch : batches_) {
+    if (absl::Status noted = NoteChanges(batch.base, batch.end, &effects); !noted.ok()) return noted;
+  }
+  std::ranges::sort(effects, {}, &HashedEffect::offset);
+  if (std::exchange(is_new_, false) || !effects.empty()) ReportVersions(std::move(effects));
+  return absl::OkStatus();
+}
+
+absl::Status Applier::NoteChanges(Offset begin, Offset end, std::vector<HashedEffect>* effects) {
+  if (!versions_.has_key) return absl::OkStatus();
+  const absl::StatusOr<uint64_t> hash = parts_.database->HashOfChanges(begin, end);
+  if (!hash.ok() || *hash == 0) return hash.status();
+  versions_.changes_hash += *hash;
+  effects->push_back({begin, *hash});
+  return absl::OkStatus();
 }
 
 // M-240: the state stays exactly below a record that this program can't follow.
@@ -316,17 +351,36 @@ absl::Status Applier::ApplyVersionRecord(const Batch& batch) {
   AdvanceTime(batch);
   const StateVersions before = versions_;
   versions_.host_version = std::max(versions_.host_version, record->host_version);
-  absl::Status status = Migrate(*record, batch.base_offset());
-  if (status.ok())
-    status = parts_.program->CheckRuns(versions_, absl::StrCat("the log at offset ", batch.base_offset().value()));
+  const Offset offset = batch.base_offset();
+  absl::Status status = record->key.empty() ? Migrate(*record, offset) : AdoptKey(record->key, offset);
+  std::vector<HashedEffect> effects;
+  if (versions_.refusals_hash != before.refusals_hash) effects.push_back({offset, HashOfRefusal(offset)});
+  if (status.ok() && versions_.migrations > before.migrations) status = NoteChanges(offset, offset + 1, &effects);
+  if (status.ok()) status = parts_.program->CheckRuns(versions_, absl::StrCat("the log at offset ", offset.value()));
   if (!status.ok()) return status;
   applied_ = {batch.epoch(), batch.end_offset()};
   append_time_ms_ = added_time_ms_;
   if (versions_ == before) return absl::OkStatus();
-  const bool is_refused = versions_.refusals_hash != before.refusals_hash;
-  ReportVersions(is_refused ? std::vector{batch.base_offset()} : std::vector<Offset>());
-  if (record->migration == 0) return absl::OkStatus();
+  ReportVersions(std::move(effects));
+  if (record->migration == 0 && record->key.empty()) return absl::OkStatus();
   return parts_.database->Commit(applied_, append_time_ms_, /*has_records=*/true, sessions_);
+}
+
+absl::Status Applier::AdoptKey(absl::string_view key, Offset offset) {
+  if (versions_.has_key) return absl::OkStatus();
+  if (parts_.database == nullptr) {
+    return MakeError(Reason::kUnsupportedVersion, Outcome::kUnknown,
+                     absl::StrCat("the log has a database's key at offset ", offset.value(),
+                                  ", and this node runs a plain StateMachine: convert it too"));
+  }
+  absl::Status status = parts_.owner->WhyNotApplied();
+  if (status.ok()) status = parts_.database->AdoptKey(offset, key);
+  if (!status.ok()) return status;
+  versions_.has_key = true;
+  // The key changes the database's rules, so a migration that has failed gets another attempt.
+  versions_.failed_hash = 0;
+  versions_.failure.clear();
+  return status;
 }
 
 // The log's text runs, because it may be one that has failed, and that this program has corrected.
@@ -378,7 +432,7 @@ absl::StatusOr<CapturedState> Applier::CaptureWhole() {
   CapturedState captured{applied_, append_time_ms_, nullptr};
   captured.versions = versions_;
   // All voters have a database by now, and a whole snapshot would lack its schema.
-  if (versions_.migrations > 0) return captured;
+  if (versions_.migrations > 0 || versions_.has_key) return captured;
   const auto call = [&]() -> absl::Status {
     if (*parts_.abandoned) return absl::OkStatus();
     absl::StatusOr<std::unique_ptr<SnapshotSource>> source = parts_.machine->CaptureSnapshot();

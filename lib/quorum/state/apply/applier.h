@@ -24,6 +24,7 @@
 #include "quorum/context/engine_context.h"
 #include "quorum/state/apply/application_code.h"
 #include "quorum/state/apply/apply_call_size.h"
+#include "quorum/state/apply/trial_runner.h"
 #include "quorum/state/database/database.h"
 #include "quorum/state/database/note_budget.h"
 #include "quorum/state/session_table.h"
@@ -70,6 +71,10 @@ class Applier {
 
   // Completes the chunks' proposals, also after an error.
   absl::Status Apply(absl::Span<const CommittedChunk> chunks);
+  // See CommitSink::Try. An error of the database halts the node.
+  TrialVerdict Try(const TrialOrder& order);
+  void UndoTrial();
+  [[nodiscard]] bool has_open_trial() const { return trial_.is_open(); }
   // For this node's own snapshot.
   absl::StatusOr<CapturedState> Capture();
   // For a peer or a backup, which lack this node's database.
@@ -94,6 +99,7 @@ class Applier {
   struct WaitingBatch {
     absl::Span<const ProposalWaiterPtr> waiters = {};
     Offset base = {};
+    Offset end = {};
     std::vector<std::string> results = {};  // one for each record, or none if nobody needs them
   };
   struct Admitted {
@@ -116,9 +122,12 @@ class Applier {
   absl::Status FlushAtMarks();
   absl::Status ApplyVersionRecord(const Batch& batch);
   absl::Status Migrate(const VersionRecord& record, Offset offset);
-  void NoteRefusals();
-  void ReportVersions(std::vector<Offset> refused = {}, Offset replaced_at = kNoOffset);
-  [[nodiscard]] absl::Time AddedTime() const;
+  absl::Status AdoptKey(absl::string_view key, Offset offset);
+  absl::Status NoteEffects();
+  absl::Status NoteChanges(Offset begin, Offset end, std::vector<HashedEffect>* effects);
+  void ReportVersions(std::vector<HashedEffect> effects = {}, Offset replaced_at = kNoOffset);
+  [[nodiscard]] absl::Time TimeOf(int64_t stamp_ms) const;
+  [[nodiscard]] absl::Time AddedTime() const { return TimeOf(added_time_ms_); }
   absl::Status Pass(const Batch& batch);
   absl::Status AddSessionBatch(const Batch& batch, WaitingBatch* waiting);
   void AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results);
@@ -141,6 +150,7 @@ class Applier {
   LogPosition stored_;          // Database::stored() at the start, until the log has reached it
   ApplyCallSize call_size_{parts_.apply_stall};
   NoteBudget note_budget_;
+  TrialRunner trial_{parts_.database, parts_.clock};
 
   // The batches that wait for the next Flush.
   std::vector<WaitingBatch> batches_;

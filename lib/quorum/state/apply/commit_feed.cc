@@ -117,7 +117,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
   }
   handed_out_ = chunk.end();
   handed_out_at_ = now;
-  if (!Applying() && !reads_lag_) apply_moved_at_ = now;
+  if (!Applying() && !OtherWorkLags()) apply_moved_at_ = now;
   ++chunks_in_flight_;
   context_.sink->Commit(std::move(chunk));
 }
@@ -188,8 +188,14 @@ void CommitFeed::SetReadsLag(bool lag) {
   reads_lag_ = lag;
 }
 
+void CommitFeed::NoteTrial(TrialPace pace) {
+  if (pace == trial_) return;
+  if (!SinkWorks()) Progressed();
+  trial_ = pace;
+}
+
 bool CommitFeed::SinkWorks() const {
-  return reads_lag_ || chunks_in_flight_ > 0 || (loading_ && !context_.turns.Awaits(Work::kLoad));
+  return OtherWorkLags() || chunks_in_flight_ > 0 || (loading_ && !context_.turns.Awaits(Work::kLoad));
 }
 
 absl::Duration CommitFeed::ApplyAge() const {

@@ -40,9 +40,11 @@ class CommitFeed {
   [[nodiscard]] Offset reached() const { return std::max(reached_, applied_end_); }
   // See read_watch.h.
   void SetReadsLag(bool lag);
+  void NoteTrial(TrialPace pace);
   // For Core::NoteApplied. The core times only records, so reads or validations that lag pass for the last one.
   [[nodiscard]] Offset finished() const {
-    return (reads_lag_ || calls_.validator().lags()) && !Applying() ? std::max(reached() - 1, Offset(0)) : reached();
+    return (OtherWorkLags() || calls_.validator().lags()) && !Applying() ? std::max(reached() - 1, Offset(0))
+                                                                         : reached();
   }
   [[nodiscard]] absl::Duration ApplyAge() const;
   void WatchApply();
@@ -63,6 +65,10 @@ class CommitFeed {
  private:
   static constexpr int kChunksInFlight = 4;
 
+  // Reads wait for a trial, which is no sign of a slow member.
+  [[nodiscard]] bool OtherWorkLags() const {
+    return trial_ == TrialPace::kNone ? reads_lag_ : trial_ == TrialPace::kLate;
+  }
   [[nodiscard]] bool SinkWorks() const;
   [[nodiscard]] Instant ApplyStallDeadline() const;
   [[nodiscard]] bool MayRest() const;
@@ -95,6 +101,7 @@ class CommitFeed {
   Instant apply_moved_at_;      // when the sink last started or finished a piece of work
   bool apply_stalled_ = false;  // the value that was last reported to the core and the sink
   bool reads_lag_ = false;
+  TrialPace trial_ = TrialPace::kNone;
   bool reading_committed_ = false;
   uint64_t feed_generation_ = 0;  // incremented by Install, to discard the results of older log reads
   bool loading_ = false;          // the sink is loading a snapshot

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "base/caught.h"
 #include "base/mutex.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -362,6 +363,48 @@ absl::Status Database::Probe() {
   absl::Status found;
   const absl::Status sound = Call("ProbeDatabaseFiles", [&] { return found = machine_->ProbeDatabaseFiles(); });
   return absl::IsDataLoss(found) ? MakeError(Reason::kCorruption, Outcome::kNotApplied, sound.message()) : sound;
+}
+
+// ---- Trials ----
+
+absl::Status Database::AdoptKey(Offset offset, absl::string_view key) {
+  return Call("ApplyLoggedKey", [&] { return machine_->ApplyLoggedKey(offset, key); });
+}
+
+absl::StatusOr<TrialResult> Database::Try(absl::Span<const CommittedRecord> records, const TrialLimits& limits) {
+  absl::StatusOr<TrialResult> result;
+  const auto blame_record = [](const std::exception* thrown) {
+    return TrialResult{true, absl::UnknownError("the state machine " + ThrownText(thrown))};
+  };
+  const absl::Status called = Call("TryRecords", [&] {
+    result = Caught([&] { return machine_->TryRecords(records, limits); }, blame_record);
+    return result.status();
+  });
+  return called.ok() ? result : called;
+}
+
+absl::Status Database::UndoTrial() {
+  return Call("UndoTrial", [&] { return machine_->UndoTrial(); });
+}
+
+uint64_t Database::MeasureRoom() {
+  uint64_t room = UINT64_MAX;  // a disk that can't be measured limits nothing
+  const auto measure = [&] {
+    room = machine_->MeasureDatabaseRoom();
+    return absl::OkStatus();
+  };
+  Call("MeasureDatabaseRoom", measure).IgnoreError();
+  return room;
+}
+
+absl::StatusOr<uint64_t> Database::HashOfChanges(Offset begin, Offset end) {
+  uint64_t hash = 0;
+  const absl::Status called = Call("HashOfChanges", [&] {
+    hash = machine_->HashOfChanges(begin, end);
+    return absl::OkStatus();
+  });
+  if (!called.ok()) return called;
+  return hash;
 }
 
 // ---- Checkpoints ----

@@ -83,6 +83,12 @@ class Database {
   // Why the disk is too small for that migration; empty if it fits.
   std::string FindLackOfRoom(int32_t migration);
   absl::Status Migrate(LoggedMigration migration);
+  absl::Status AdoptKey(Offset offset, absl::string_view key);
+  // An exception fails the trial, and not the node.
+  absl::StatusOr<TrialResult> Try(absl::Span<const CommittedRecord> records, const TrialLimits& limits);
+  absl::Status UndoTrial();
+  uint64_t MeasureRoom();
+  absl::StatusOr<uint64_t> HashOfChanges(Offset begin, Offset end);
   // Fails with kCorruption if the application reports a loss of data.
   absl::Status Probe();
   // The application makes one checkpoint at a time, so another one has to wait.

@@ -25,7 +25,7 @@ struct StateMarks {
   friend bool operator==(const StateMarks&, const StateMarks&) = default;
 };
 
-// What a state demands of the program that runs it, and what it has refused (state_versions.h).
+// What a state demands of the program that runs it, and what it has refused and changed (state_versions.h).
 struct StateVersions {
   int32_t host_version = 0;      // the highest that a proposal has named
   int32_t migrations = 0;        // those that have succeeded
@@ -33,6 +33,10 @@ struct StateVersions {
   uint64_t refusals_hash = 0;    // of the offsets of refused migrations, and of refused records since migration 1
   uint64_t failed_hash = 0;      // what migrations_hash would be if the last migration hadn't failed; else 0
   std::string failure = {};
+  bool has_key = false;       // DiskStateMachine::ApplyLoggedKey has run
+  uint64_t changes_hash = 0;  // the sum of DiskStateMachine::HashOfChanges since then
+  // What the members compare (M-243).
+  [[nodiscard]] uint64_t effects_hash() const { return refusals_hash + changes_hash; }
   friend bool operator==(const StateVersions&, const StateVersions&) = default;
 };
 

@@ -29,7 +29,7 @@ inline constexpr int kSqliteBusyMs = 10'000;
 // Opens or creates the database at `path`, and runs `setup`. The connection obeys a FixedSqlTime.
 absl::StatusOr<SqliteConnection> OpenSqlite(const std::string& path, const char* setup = "");
 
-// The last error. Only a violated constraint is FailedPrecondition: programs without migrations depend on that.
+// The last error. Only a violated constraint is FailedPrecondition: records before the first migration need that.
 absl::Status SqliteError(sqlite3* db);
 // The last result's primary code, also if the application has turned on extended ones.
 inline int SqliteCode(sqlite3* db) { return sqlite3_errcode(db) & 0xff; }

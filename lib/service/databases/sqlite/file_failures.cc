@@ -6,6 +6,7 @@
 #include <new>
 
 #include "base/posix_file_system.h"
+#include "service/databases/sqlite/trial.h"
 
 namespace quorate::databases {
 namespace {
@@ -27,6 +28,16 @@ template <auto Method, typename... Arguments>
 int CallWatchedSqliteFile(sqlite3_file* file, Arguments... arguments) {
   const sqlite3_io_methods* const inner = static_cast<const WatchedSqliteMethods*>(file->pMethods)->inner;
   return CountSqliteFileFailure((inner->*Method)(file, arguments...));
+}
+
+// A write that only a trial's limit fails, or a disk that the trial has filled, is no failure of the machine.
+int WriteWatchedSqliteFile(sqlite3_file* file, const void* data, int bytes, sqlite3_int64 offset) {
+  SqlTrial* const trial = SqlTrial::Running();
+  if (trial != nullptr && !trial->CountWrite(file, offset, bytes)) return SQLITE_FULL;
+  const int code = static_cast<const WatchedSqliteMethods*>(file->pMethods)->inner->xWrite(file, data, bytes, offset);
+  if (trial == nullptr || code != SQLITE_FULL) return CountSqliteFileFailure(code);
+  trial->NoteFullDisk();
+  return code;
 }
 
 template <auto... Methods>
@@ -67,7 +78,8 @@ int OpenWatchedSqliteFile(sqlite3_vfs* inner, const char* name, sqlite3_file* fi
   sqlite3_io_methods* const methods = watched;
   std::memcpy(methods, file->pMethods, SqliteMethodsBytes(file->pMethods->iVersion));
   using M = sqlite3_io_methods;
-  WatchSqliteMethods<&M::xRead, &M::xWrite, &M::xTruncate, &M::xSync, &M::xFileSize>(methods);
+  WatchSqliteMethods<&M::xRead, &M::xTruncate, &M::xSync, &M::xFileSize>(methods);
+  methods->xWrite = WriteWatchedSqliteFile;
   file->pMethods = methods;
   return code;
 }

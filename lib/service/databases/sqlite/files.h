@@ -32,6 +32,7 @@ class SqliteFiles {
 
   // Remembers it if the connection's last error says that the file is damaged.
   void NoticeDamage();
+  [[nodiscard]] bool is_damaged() const { return *is_damaged_; }
   // The application's Open may yet set wal_autocheckpoint, which removes the library's hook.
   void ExpectPragmas() { watches_log_ = false; }
 
@@ -40,6 +41,8 @@ class SqliteFiles {
   absl::Status CheckExists();
   // The size of the write-ahead log's file.
   uint64_t LogBytes();
+  // Empties the write-ahead log's file, unless a reader needs it.
+  bool TruncateLog();
   // Writes the log back, if a reader has kept the last attempt from that.
   void CatchUpOnLog();
 
@@ -56,7 +59,6 @@ class SqliteFiles {
   absl::Status Connect();
   void WatchLog();
   bool WriteLogBack(int mode);
-  bool TruncateLog();
   int64_t FreePages();
   void Shrink(int steps);
 

@@ -104,7 +104,6 @@ absl::Status FirstSchema::Check() {
 }
 
 absl::Status FirstSchema::CheckPragmas(bool has_note) {
-  if (options_->migrations.empty()) return absl::OkStatus();
   const std::string path = options_->directory + "/database.pragmas";
   const std::optional<std::string> stored = ReadPragmasFile(path);
   if (stored == pragmas_) return absl::OkStatus();

@@ -1,11 +1,13 @@
 #include "service/databases/sqlite/functions.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <utility>
 
 #include "absl/strings/str_join.h"
 #include "base/crc64.h"
+#include "base/little_endian.h"
 #include "service/databases/sqlite/tokens.h"
 
 namespace quorate::databases {
@@ -104,24 +106,38 @@ void SqlFunctions::CallOriginal(const Call& call) {
 }
 
 // Members of different releases apply one log, so the seed and the order of draws are part of the format.
-void SqlFunctions::Draw(SqlScope& scope, const Call& call) {
+bool SqlFunctions::FillAtRandom(SqlScope& scope, unsigned char* bytes, uint64_t size) {
+  if (!scope.key.empty()) {
+    if (!scope.keyed_random.has_value()) scope.keyed_random.emplace(scope.key, scope.offset, scope.time, scope.data);
+    return scope.keyed_random->Fill(bytes, size);
+  }
   if (!scope.random.has_value()) {
     const std::string place = absl::StrCat(scope.offset.value(), " ", absl::ToUnixMillis(scope.time), " ");
     scope.random.emplace(ExtendCrc64(Crc64(place), scope.data));
   }
+  for (uint64_t i = 0, word = 0; i < size; ++i, word >>= 8) {
+    if (i % 8 == 0) word = scope.random->Next();
+    bytes[i] = static_cast<unsigned char>(word);
+  }
+  return true;
+}
+
+void SqlFunctions::Draw(SqlScope& scope, const Call& call) {
   if (call.arguments.empty()) {
+    std::array<unsigned char, sizeof(int64_t)> word = {};
+    if (!FillAtRandom(scope, word.data(), word.size())) return sqlite3_result_error_nomem(call.context);
+    const auto number = ReadLittleEndian<int64_t>(reinterpret_cast<const char*>(word.data()));
     // As in SQLite, abs(random()) never overflows.
-    return sqlite3_result_int64(call.context, std::max(static_cast<int64_t>(scope.random->Next()), -INT64_MAX));
+    return sqlite3_result_int64(call.context, std::max(number, -INT64_MAX));
   }
   const auto size = static_cast<uint64_t>(std::max<int64_t>(sqlite3_value_int64(call.arguments[0]), 1));
   if (size > static_cast<uint64_t>(sqlite3_limit(db_, SQLITE_LIMIT_LENGTH, -1))) {
     return sqlite3_result_error_toobig(call.context);
   }
   auto* const bytes = static_cast<unsigned char*>(sqlite3_malloc64(size));
-  if (bytes == nullptr) return sqlite3_result_error_nomem(call.context);
-  for (uint64_t i = 0, word = 0; i < size; ++i, word >>= 8) {
-    if (i % 8 == 0) word = scope.random->Next();
-    bytes[i] = static_cast<unsigned char>(word);
+  if (bytes == nullptr || !FillAtRandom(scope, bytes, size)) {
+    sqlite3_free(bytes);
+    return sqlite3_result_error_nomem(call.context);
   }
   sqlite3_result_blob64(call.context, bytes, size, sqlite3_free);
 }

@@ -50,6 +50,7 @@ class SqlFunctions {
   static void Dispatch(sqlite3_context* context, int count, sqlite3_value** values);
   void CallOriginal(const Call& call);
   void Draw(SqlScope& scope, const Call& call);
+  static bool FillAtRandom(SqlScope& scope, unsigned char* bytes, uint64_t size);
   void ComputeDate(SqlScope& scope, const Call& call);
   void Forbid(SqlScope& scope, const Call& call);
   absl::Status ReadStoredCalls();

@@ -1,6 +1,6 @@
 // File: service/databases/sqlite/migration_text.h
 //
-// The marks at the front of a migration's logged text. The adapter can't see the quorum's level, so the text itself
+// The marks at the front of a migration's logged text. Before the database's key (logged_key.h), the text itself
 // says by which rules it runs, and the records after it. A program without the same marks has another text, and so
 // holds the migration up. The functions are pure.
 #ifndef QUORATE_SERVICE_DATABASES_SQLITE_MIGRATION_TEXT_H_

@@ -17,7 +17,7 @@ bool RenamesSqlTable(const std::vector<std::string>& rest) {
 
 void MigrationWatch::Object(const std::string& why) {
   if (text_.has_rules_2) return scope_.Refuse(why);
-  warnings_.insert(absl::StrCat("SQLite: ", why, ". From SqliteOptions::rules_2_from on, that fails a migration"));
+  warnings_.insert(absl::StrCat("SQLite: ", why, ". At quorum level 7, that fails a migration"));
 }
 
 bool MigrationWatch::Succeeded(const absl::Status& status) {

@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "service/databases/sqlite/digest.h"
+#include "service/databases/sqlite/logged_key.h"
 #include "service/databases/sqlite/migration_watch.h"
 
 namespace quorate::databases {
@@ -58,6 +59,8 @@ absl::Status SqliteMigrations::CheckProgramHas(int32_t number, absl::string_view
 absl::Status SqliteMigrations::Load() {
   applied_ = unstored_ = 0;
   rules_.reset();
+  const absl::StatusOr<LoggedKey> key = ReadLoggedKey(db_);
+  if (absl::Status set = key.ok() ? runner_->SetKey(key->bytes) : key.status(); !set.ok()) return set;
   absl::StatusOr<SqlRows> rows = QuerySqlite(db_, "SELECT 1 FROM sqlite_schema WHERE name = 'quorate_migrations'");
   if (rows.ok() && !rows->empty()) rows = QuerySqlite(db_, "SELECT sql FROM quorate_migrations ORDER BY number");
   if (!rows.ok()) return rows.status();
@@ -116,11 +119,11 @@ absl::Status SqliteMigrations::SwitchForeignKeys(bool on) {
 }
 
 absl::StatusOr<RecordRules> SqliteMigrations::PrepareForRecords() {
-  if (applied_ == 0) return options_->migrations.empty() ? RecordRules::kNone : RecordRules::kEarly;
+  if (applied_ == 0) return RecordRules::kEarly;
   if (!rules_.has_value()) {
     const MigrationText last(options_->migrations[applied_ - 1]);
     if (absl::Status switched = SwitchForeignKeys(last.enforces_keys); !switched.ok()) return switched;
-    rules_ = last.has_rules_2 ? RecordRules::kSecond : RecordRules::kFirst;
+    rules_ = last.has_rules_2 || runner_->has_key() ? RecordRules::kSecond : RecordRules::kFirst;
   }
   return *rules_;
 }
@@ -169,7 +172,8 @@ void SqliteMigrations::CheckNames(SqlScope& scope, const MigrationText& text) {
 }
 
 void SqliteMigrations::RunInScope(SqlScope& scope, const LoggedMigration& migration) {
-  const MigrationText text(migration.text);
+  MigrationText text(migration.text);
+  text.has_rules_2 |= runner_->has_key();
   scope.has_rules_2 = text.has_rules_2;
   MigrationWatch watch(db_, runner_, &switches_, &scope, &text);
   watch.Begin();
@@ -190,6 +194,20 @@ void SqliteMigrations::RunInScope(SqlScope& scope, const LoggedMigration& migrat
   if (!scope.verdict().ok()) return;
   has_temp_leftovers_ = watch.has_used_temp();
   if (migration.warnings != nullptr) migration.warnings->assign(watch.warnings().begin(), watch.warnings().end());
+}
+
+absl::Status SqliteMigrations::AdoptKey(absl::string_view key) {
+  const LoggedKey logged{std::string(key), applied_ + 1};
+  rules_.reset();
+  absl::Status status = runner_->SetKey(logged.bytes);
+  if (status.ok()) status = runner_->Reconnect();
+  if (status.ok()) status = transaction_->BeginForOthers();
+  if (status.ok()) status = StoreLoggedKey(db_, logged);
+  // The second rules refuse every record that ends with a used-up counter.
+  if (status.ok()) status = transaction_->RemoveUsedUpCounters();
+  if (status.ok()) status = ConvertForLoggedKey(db_);
+  runner_->ForgetSchema();
+  return status;
 }
 
 absl::Status SqliteMigrations::Run(const LoggedMigration& migration) {
@@ -216,7 +234,8 @@ absl::Status SqliteMigrations::Run(const LoggedMigration& migration) {
   }
   if (status.ok() && scope.refusal.ok()) {
     ++applied_;
-    return FollowSwitches();
+    status = transaction_->NoteChanges(scope);
+    return status.ok() ? FollowSwitches() : status;
   }
   status.Update(transaction_->RollBack());
   status.Update(runner_->ReconnectVirtualTables());

@@ -33,6 +33,8 @@ class SqliteMigrations {
   absl::Status AfterCommit();
   // After a success, the transaction stays open for the Commit.
   absl::Status Run(const LoggedMigration& migration);
+  // Likewise.
+  absl::Status AdoptKey(absl::string_view key);
   // For each Apply.
   absl::StatusOr<RecordRules> PrepareForRecords();
 

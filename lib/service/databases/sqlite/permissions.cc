@@ -64,7 +64,9 @@ int AuthorizePragma(SqlScope& scope, const char* name, const char* value) {
 }
 
 int AuthorizeRead(SqlScope& scope, const char* table, const char* column) {
-  if (scope.kind == SqlKind::kRead) return SQLITE_OK;
+  // The table has the database's key, with which a client could compute other clients' random values.
+  const bool hides_key = scope.is_from_client && IsSqlWord(table, {"quorate_note"});
+  if (scope.kind == SqlKind::kRead) return hides_key ? SQLITE_IGNORE : SQLITE_OK;
   if (IsMembersOwnTable(table)) return DenySql(scope, "reading ", table);
   const bool is_layout = IsSqlWord(column, {"rootpage"}) && IsSqlWord(table, {"sqlite_master", "sqlite_schema"});
   const bool may_be_inner = scope.keyword.empty() || scope.keyword == "drop";

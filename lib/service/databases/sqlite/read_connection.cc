@@ -7,6 +7,8 @@
 #include "service/databases/sqlite/clock.h"
 #include "service/databases/sqlite/digest.h"
 #include "service/databases/sqlite/errors.h"
+#include "service/databases/sqlite/exact_maths.h"
+#include "service/databases/sqlite/logged_key.h"
 #include "service/databases/sqlite/permissions.h"
 #include "service/databases/sqlite/runner.h"
 #include "service/databases/sqlite/settings.h"
@@ -135,10 +137,23 @@ absl::Status ReadConnection::Step(sqlite3_stmt* statement, SqlRows* rows) {
   return code == SQLITE_DONE ? absl::OkStatus() : Failure();
 }
 
+// A view must compute what the records have stored, or a search in an index would miss it.
+absl::Status ReadConnection::FollowKey() {
+  if (has_exact_maths_) return absl::OkStatus();
+  const absl::StatusOr<LoggedKey> key = ReadLoggedKey(db());
+  if (!key.ok()) has_met_damage_ |= ShowsSqliteDamage(db());
+  if (!key.ok() || key->bytes.empty()) return key.status();
+  statements_.Clear();
+  absl::Status installed = InstallExactMaths(db());
+  has_exact_maths_ = installed.ok();
+  return installed;
+}
+
 absl::StatusOr<SqlRows> ReadConnection::CollectRows(bool is_from_client,
                                                     absl::FunctionRef<absl::Status(SqlRows*)> body) {
   if (absl::Status open = CheckInTransaction(); !open.ok()) return open;
   if (scope_ != nullptr) return absl::FailedPreconditionError("SQLite: a function must not use the view that calls it");
+  if (absl::Status followed = FollowKey(); !followed.ok()) return followed;
   SqlScope scope{SqlScope::Kind::kRead};
   scope.is_from_client = is_from_client;
   scope_ = &scope;

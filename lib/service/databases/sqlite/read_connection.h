@@ -41,6 +41,7 @@ class ReadConnection {
 
  private:
   void InstallRules();
+  absl::Status FollowKey();
   [[nodiscard]] absl::Status CheckInTransaction() const;
   absl::StatusOr<SqlRows> CollectRows(bool is_from_client, absl::FunctionRef<absl::Status(SqlRows*)> body);
   absl::StatusOr<SqliteStatement> Prepare(const char* text, const char** rest);
@@ -51,6 +52,7 @@ class ReadConnection {
   int steps_per_tick_ = 0;
   std::atomic<bool> is_interrupted_{false};
   bool has_met_damage_ = false;
+  bool has_exact_maths_ = false;
   SqlRows schema_version_;  // at the last Begin; the first one drops what SQLite has parsed before set_up had run
   SqlRows data_version_;
   bool has_read_settings_ = false;  // of a full-text index, since the virtual tables were connected

@@ -5,16 +5,18 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
+#include "service/databases/sqlite/exact_maths.h"
+#include "service/databases/sqlite/logged_key.h"
 #include "service/databases/sqlite/permissions.h"
 #include "service/databases/sqlite/step_limit.h"
 #include "service/databases/sqlite/tokens.h"
+#include "service/databases/sqlite/trial.h"
 
 namespace quorate::databases {
 namespace {
 
 constexpr size_t kClientRowsBytesMax = 64u << 20;
 constexpr size_t kSqlValueBytes = 64;  // not sizeof, which may differ between members
-constexpr int64_t kAutomergeRow = 2;   // in an FTS4 index's inner table *_stat
 
 }  // namespace
 
@@ -36,7 +38,8 @@ void SqlRunner::SetAuthorizer() {
   sqlite3_set_authorizer(db_, authorize, this);
 }
 
-// This waits for the first scope, so that a program without migrations keeps its hooks and SQLite's functions.
+// This waits for the first scope, so that records from before the first migration keep the application's hooks and
+// SQLite's functions.
 absl::Status SqlRunner::InstallRules() {
   if (has_rules_) return absl::OkStatus();
   const auto watch_row = [](void* self, int action, const char*, const char* table, sqlite3_int64 rowid) {
@@ -77,6 +80,7 @@ void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
   if (!scope.fault.ok()) return;
   if (writes) sqlite3_set_last_insert_rowid(db_, 0);
   if (writes) scope.clock.emplace(scope.time);
+  scope.key = key_;
   scope_ = &scope;
   const absl::Cleanup leave = [&] {
     scope_ = nullptr;
@@ -95,19 +99,23 @@ void SqlRunner::Within(SqlScope& scope, absl::FunctionRef<void()> body) {
 void SqlRunner::RefuseAutomerge(SqlScope& scope) {
   const bool may_be_on = scope.may_set_automerge || scope.kind == SqlScope::Kind::kMigration;
   if (!scope.has_rules_2 || !may_be_on || !scope.verdict().ok()) return;
-  const absl::StatusOr<SqlRows> settings = QuerySqlite(db_, R"(
-      SELECT stat.name FROM main.sqlite_schema AS fts JOIN main.sqlite_schema AS stat ON stat.name = fts.name || '_stat'
-      WHERE fts.type = 'table' AND fts.rootpage = 0 AND lower(fts.sql) GLOB '*fts[34]*'
-      AND stat.sql GLOB '*(id INTEGER PRIMARY KEY, value BLOB)' ORDER BY 1)");
-  if (!settings.ok()) return Blame(scope);
-  for (const SqlRow& table : *settings) {
-    const absl::StatusOr<SqlRows> on = QuerySqlite(
-        db_,
-        absl::StrCat("SELECT 1 FROM main.", QuotedSqlName(table[0].text()), " WHERE value AND id = ", kAutomergeRow));
-    if (!on.ok()) return Blame(scope);
-    if (!on->empty())
-      return scope.Refuse("FTS4's automerge would let members differ; write 'automerge=0', or use FTS5");
-  }
+  const absl::StatusOr<std::vector<std::string>> indexes = FindAutomergingIndexes(db_);
+  if (!indexes.ok()) return Blame(scope);
+  if (!indexes->empty()) scope.Refuse("FTS4's automerge would let members differ; write 'automerge=0', or use FTS5");
+}
+
+absl::Status SqlRunner::SetKey(const std::string& key) {
+  if (key == key_) return absl::OkStatus();
+  key_ = key;
+  ForgetSchema();
+  row_hashes_.Watch(has_key());
+  return has_key() ? InstallExactMaths(db_) : absl::OkStatus();
+}
+
+absl::StatusOr<uint64_t> SqlRunner::HashOfChanges(const SqlScope& scope) {
+  if (scope.row_hashes.empty()) return 0;
+  if (absl::Status read = ReadSchemaIfDue(); !read.ok()) return read;
+  return row_hashes_.Sum(scope);
 }
 
 // A schema that SQLite has changed in memory can give other plans, and so another order of rows, than the same schema
@@ -132,7 +140,10 @@ absl::Status SqlRunner::ReconnectVirtualTables() {
   // Before the first migration, records change the schema outside of a scope.
   const absl::StatusOr<VirtualTables> tables = VirtualTables::Read(db_);
   if (!tables.ok()) return Failure();
-  if (!tables->has_fts5()) return absl::OkStatus();
+  return tables->has_fts5() ? Reconnect() : absl::OkStatus();
+}
+
+absl::Status SqlRunner::Reconnect() {
   ForgetSchema();
   return ReadSchemaIfDue();
 }
@@ -140,6 +151,7 @@ absl::Status SqlRunner::ReconnectVirtualTables() {
 void SqlRunner::ForgetSchema() {
   must_read_schema_ = true;
   virtual_tables_.reset();
+  row_hashes_.ForgetSchema();
   ForgetStatements();
 }
 
@@ -233,6 +245,8 @@ bool SqlRunner::EnlistVirtualTables() {
 }
 
 absl::Status SqlRunner::RunOne(const std::string& text, Bind bind, OnRow on_row) {
+  // The application may loop over statements that are too short for the progress handler.
+  if (scope_ != nullptr) scope_->fault.Update(SqlTrial::CheckRunning());
   if (scope_ != nullptr && !scope_->verdict().ok()) return scope_->verdict();
   std::string keyword = FirstSqlToken(text.c_str());
   // A pragma may act while it is prepared, and the other statements may change the schema.
@@ -281,6 +295,7 @@ void SqlRunner::RunScript(const std::string& text, OnRow on_row, OnRow before_st
     if (statement == nullptr && SqliteCode(db_) != SQLITE_OK) Blame(scope);
     if (statement == nullptr) continue;
     CheckSqlStatement(scope, statement.get());
+    scope.fault.Update(SqlTrial::CheckRunning());
     scope_ = nullptr;
     if (scope.verdict().ok()) before_step(statement.get());
     scope_ = &scope;

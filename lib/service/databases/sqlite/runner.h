@@ -13,6 +13,7 @@
 #include "service/databases/sqlite/errors.h"
 #include "service/databases/sqlite/files.h"
 #include "service/databases/sqlite/functions.h"
+#include "service/databases/sqlite/row_hashes.h"
 #include "service/databases/sqlite/scope.h"
 #include "service/databases/sqlite/statement_cache.h"
 #include "service/databases/sqlite/virtual_tables.h"
@@ -28,11 +29,22 @@ class SqlRunner {
   using OnRow = absl::FunctionRef<void(sqlite3_stmt*)>;
 
   SqlRunner(SqliteFiles* files, int32_t client_steps_max)
-      : files_(files), db_(files->db()), client_steps_max_(client_steps_max), codes_(db_), functions_(db_, &scope_) {}
+      : files_(files),
+        db_(files->db()),
+        client_steps_max_(client_steps_max),
+        codes_(db_),
+        functions_(db_, &scope_),
+        row_hashes_(db_, &scope_) {}
 
   // Calls `body`, whose SQL follows the rules of `scope`, and leaves the verdict there.
   void Within(SqlScope& scope, absl::FunctionRef<void()> body);
   [[nodiscard]] bool is_within_scope() const { return scope_ != nullptr; }
+
+  // For each Open, and when the key comes (logged_key.h). Empty: the database has none.
+  absl::Status SetKey(const std::string& key);
+  [[nodiscard]] bool has_key() const { return !key_.empty(); }
+  // For a scope that has ended, and whose changes are kept.
+  absl::StatusOr<uint64_t> HashOfChanges(const SqlScope& scope);
 
   absl::Status RunOne(const std::string& text, Bind bind, OnRow on_row);
   // These two need a scope. A statement that can't be prepared refuses it.
@@ -57,6 +69,8 @@ class SqlRunner {
   void ForgetSchema();
   // Must follow a rollback, outside of a scope. A full-text index may keep settings that the rollback has undone.
   absl::Status ReconnectVirtualTables();
+  // The same whatever has happened, so that the connection is like a new one.
+  absl::Status Reconnect();
 
  private:
   void SetAuthorizer();
@@ -83,6 +97,8 @@ class SqlRunner {
   std::optional<VirtualTables> virtual_tables_;  // unknown from a change of the schema until the next record
   ExtendedSqlCodes codes_;
   SqlFunctions functions_;
+  RowHashes row_hashes_;
+  std::string key_;
   // SQLite authorizes a statement when it is prepared, so a record can't use one that a read has left.
   StatementCache scoped_, unscoped_, own_;
 };

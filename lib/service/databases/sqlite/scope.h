@@ -7,6 +7,8 @@
 #define QUORATE_SERVICE_DATABASES_SQLITE_SCOPE_H_
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -16,6 +18,7 @@
 #include "quorate/types.h"
 #include "service/databases/sqlite/clock.h"
 #include "service/databases/sqlite/file_failures.h"
+#include "service/databases/sqlite/keyed_random.h"
 #include "service/databases/sqlite/table_changes.h"
 
 namespace quorate::databases {
@@ -45,8 +48,10 @@ struct SqlScope {
   bool counts_roughly = false;  // see step_limit.h
 
   std::optional<FixedSqlTime> clock = {};
-  std::optional<Xoshiro> random = {};  // made at its first use
-  std::string keyword = {};            // of the running statement; empty for those on the application's own handles
+  absl::string_view key = {};                    // the database's; empty before it has one
+  std::optional<KeyedRandom> keyed_random = {};  // made at its first use
+  std::optional<Xoshiro> random = {};            // likewise, without a key
+  std::string keyword = {};  // of the running statement; empty for those on the application's own handles
   bool is_from_client = false;
   bool changes_schema = false;
   bool has_new_virtual_table = false;  // no savepoint has begun since it was made
@@ -60,6 +65,7 @@ struct SqlScope {
   std::string protected_write = {};               // why a write to a virtual table's inner table couldn't be prepared
   bool may_set_automerge = false;                 // of an FTS4 index
   TableChanges changes = {};                      // of a migration
+  std::map<std::string, uint64_t, std::less<>> row_hashes = {};  // by table (row_hashes.h)
 
   absl::Status refusal = {};  // every member meets it
   absl::Status fault = {};    // of this machine

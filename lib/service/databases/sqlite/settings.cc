@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "service/databases/sqlite/errors.h"
+#include "service/databases/sqlite/logged_key.h"
 #include "service/databases/sqlite/migration_text.h"
 #include "service/databases/sqlite/tokens.h"
 
@@ -84,10 +85,16 @@ absl::Status SqlSwitches::Set(const std::string& name, bool on) {
 
 absl::Status SqlSwitches::Follow(absl::Span<const std::string> applied_migrations) {
   std::map<std::string, bool> wanted = originals_;
+  int32_t number = 0;
   for (const std::string& logged : applied_migrations) {
+    ++number;
     if (sqlite3_strlike("%pragma%", logged.c_str(), 0) != 0) continue;
     const MigrationText text(logged);
-    if (!text.has_rules_2) continue;
+    if (!text.has_rules_2) {
+      const absl::StatusOr<LoggedKey> key = ReadLoggedKey(db_);
+      if (!key.ok()) return key.status();
+      if (number < key->first_migration) continue;
+    }
     for (const std::vector<std::string>& tokens : SqlStatements(text.sql.c_str())) {
       const SqlPragma pragma = SqlPragmaIn(tokens);
       if (pragma.on.has_value() && IsSwitchablePragma(pragma.name.c_str())) wanted[pragma.name] = *pragma.on;

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "absl/cleanup/cleanup.h"
+#include "service/databases/sqlite/trial.h"
 
 namespace quorate::databases {
 namespace {
@@ -32,14 +33,16 @@ StepLimit::~StepLimit() {
 }
 
 void StepLimit::Count(absl::FunctionRef<void()> run) {
+  if (period_ == 0) return run();
   const auto tick = [](void* self) {
     auto& limit = *static_cast<StepLimit*>(self);
+    if (!SqlTrial::CheckRunning().ok()) return 1;
     if (!limit.scope_->counts_steps || ++limit.ticks_ < kTicksPerStepLimit + limit.margin_) return 0;
     limit.scope_->Refuse("the SQL takes more than client_steps_max steps");
     return 1;
   };
-  sqlite3_progress_handler(db_, period_, period_ > 0 ? +tick : nullptr, this);
-  const absl::Cleanup unlimit = [&] { sqlite3_progress_handler(db_, 0, nullptr, nullptr); };
+  sqlite3_progress_handler(db_, period_, tick, this);
+  const absl::Cleanup unlimit = [&] { SqlTrial::WatchSteps(db_); };
   run();
 }
 

@@ -63,11 +63,6 @@ absl::Status SharedTransaction::BeginForOthers() {
 absl::Status SharedTransaction::Apply(absl::Span<const CommittedRecord> records, RecordRules rules) {
   if (absl::Status begun = Begin(); !begun.ok()) return begun;
   for (const CommittedRecord& record : records) {
-    if (rules == RecordRules::kNone) {
-      if (absl::Status applied = apply_(record); !applied.ok()) return applied;
-      if (!IsInTransaction(db_)) return EndedTransaction(record);
-      continue;
-    }
     if (absl::Status applied = ApplyToVerdict(record, rules); !applied.ok()) return applied;
   }
   return absl::OkStatus();
@@ -89,9 +84,23 @@ absl::Status SharedTransaction::ApplyToVerdict(const CommittedRecord& record, Re
 absl::Status SharedTransaction::BeginRecord(const Attempt& attempt) {
   if (attempt.steps == Attempt::Steps::kExact || attempt.reconnects) runner_->ForgetSchema();
   absl::Status marked = runner_->RunOwn("SAVEPOINT quorate_record");
-  if (!marked.ok() || !attempt.rewinds_counters || !HasSqlCounters(db_)) return marked;
-  // Without its counter, a table goes on after its largest rowid.
-  return runner_->RunOwn(absl::StrCat("DELETE ", kUsedUpCounters));
+  return marked.ok() && attempt.rewinds_counters ? RemoveUsedUpCounters() : marked;
+}
+
+absl::Status SharedTransaction::RemoveUsedUpCounters() {
+  return HasSqlCounters(db_) ? runner_->RunOwn(absl::StrCat("DELETE ", kUsedUpCounters)) : absl::OkStatus();
+}
+
+absl::Status SharedTransaction::NoteChanges(const SqlScope& scope) {
+  const absl::StatusOr<uint64_t> hash = runner_->HashOfChanges(scope);
+  if (hash.ok() && *hash != 0) hashes_[scope.offset] = *hash;
+  return hash.status();
+}
+
+uint64_t SharedTransaction::HashOfChanges(Offset begin, Offset end) const {
+  uint64_t sum = 0;
+  for (auto at = hashes_.lower_bound(begin); at != hashes_.end() && at->first < end; ++at) sum += at->second;
+  return sum;
 }
 
 void SharedTransaction::CheckRecordsEnd(SqlScope& scope) {
@@ -168,6 +177,7 @@ absl::StatusOr<SharedTransaction::Ending> SharedTransaction::ApplyWhole(const Co
   const bool is_kept = scope.verdict().ok() && refusal.ok();
   absl::Status ended = scope.fault;
   if (ended.ok()) ended = is_kept ? KeepRecord(scope) : UndoRecord(sqlite3_total_changes64(db_) != changes);
+  if (ended.ok() && is_kept && scope.refusal.ok()) ended = NoteChanges(scope);
   if (!ended.ok()) return ended;
   if (is_kept && scope.refusal.ok()) return Ending::kApplied;
   // Before the first migration, a program may put the error into the result, as its members of release 0.5 do.
@@ -207,6 +217,7 @@ absl::StatusOr<SqlRows> SharedTransaction::RunForClient(const std::string& text)
 
 absl::Status SharedTransaction::Commit(absl::string_view note) {
   kept_.clear();
+  hashes_.clear();
   is_repeatable_ = true;
   absl::Status status = Begin();
   if (status.ok()) status = runner_->RunOwn("REPLACE INTO quorate_note VALUES (1, ?)", {SqlValue::Blob(note)});
@@ -215,6 +226,7 @@ absl::Status SharedTransaction::Commit(absl::string_view note) {
 
 absl::Status SharedTransaction::RollBack() {
   kept_.clear();
+  hashes_.clear();
   is_repeatable_ = true;
   runner_->ForgetSchema();
   return IsInTransaction(db_) ? runner_->RunOwn("ROLLBACK") : absl::OkStatus();

@@ -1,7 +1,7 @@
 // File: service/databases/sqlite/transaction.h
 //
-// The transaction that all records between two commits share. In a program with migrations, each record has a savepoint
-// in it, and applies whole or not at all.
+// The transaction that all records between two commits share. Each record has a savepoint in it, and
+// applies whole or not at all.
 //
 // Some errors make SQLite roll back the whole transaction: OR ROLLBACK, RAISE(ROLLBACK) and an interrupt. The records
 // before the failing one are then applied again. A record also gets another attempt if its first leaves the verdict
@@ -10,6 +10,7 @@
 #define QUORATE_SERVICE_DATABASES_SQLITE_TRANSACTION_H_
 
 #include <functional>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,10 +21,9 @@
 namespace quorate::databases {
 
 enum class RecordRules {
-  kNone,   // the program has no migrations
-  kEarly,  // none of them is applied yet
+  kEarly,  // no migration is applied yet
   kFirst,
-  kSecond,  // the last applied migration is one from SqliteOptions::rules_2_from on
+  kSecond,  // since the database's key (logged_key.h), or since the migration SqliteOptions::rules_2_from
 };
 
 class SharedTransaction {
@@ -40,6 +40,11 @@ class SharedTransaction {
   absl::StatusOr<SqlRows> RunForClient(const std::string& text);
   absl::Status Commit(absl::string_view note);
   absl::Status RollBack();
+  // Of the records and migrations in this transaction, as in DiskStateMachine.
+  [[nodiscard]] uint64_t HashOfChanges(Offset begin, Offset end) const;
+  absl::Status NoteChanges(const SqlScope& scope);
+  // Without its counter, a table goes on after its largest rowid.
+  absl::Status RemoveUsedUpCounters();
   // Whether an AUTOINCREMENT counter is at its end.
   absl::StatusOr<bool> HasUsedUpCounter();
   // Whether no record runs, and other connections see all that this one does.
@@ -78,8 +83,9 @@ class SharedTransaction {
   sqlite3* const db_;
   SqlRunner* const runner_;
   const ApplyRecord apply_;
-  SqlScope* record_ = nullptr;    // while ApplyWhole runs
-  std::vector<KeptRecord> kept_;  // those that have taken effect in this transaction
+  SqlScope* record_ = nullptr;         // while ApplyWhole runs
+  std::vector<KeptRecord> kept_;       // those that have taken effect in this transaction
+  std::map<Offset, uint64_t> hashes_;  // of their changes
   bool is_repeatable_ = true;
 };
 

@@ -1,0 +1,106 @@
+#include "quorum/state/apply/trial_runner.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "quorum/writes/gathering.h"
+
+namespace quorate::quorum {
+namespace {
+
+// After so long, a batch ends with the present proposal. Its callers and the leader's reads all wait for the trial.
+constexpr absl::Duration kTrialSlice = absl::Milliseconds(100);
+
+// What the earlier proposals of a batch will have done to the session table.
+class SessionsAhead {
+ public:
+  // False for a proposal that the applier will skip, such as a repetition.
+  bool Admit(const ProposalId& id, const SessionTable& table) {
+    Session& session = sessions_[id.session.offset];
+    session.settled_below = std::max(session.settled_below, id.settled_below);
+    return session.taken.insert(SequenceOf(id)).second && id.sequence >= session.settled_below && table.IsNew(id);
+  }
+
+ private:
+  struct Session {
+    uint64_t settled_below = 0;
+    std::set<uint64_t> taken;
+  };
+  std::map<Offset, Session> sessions_;
+};
+
+}  // namespace
+
+absl::StatusOr<TrialVerdict> TrialRunner::Run(const TrialOrder& order, absl::Time time, const SessionTable& sessions) {
+  if (absl::Status undone = Undo(); !undone.ok()) return undone;
+  epoch_ = order.begin.epoch;
+  time_ = time;
+  const Instant slice_end = clock_->Now() + kTrialSlice;
+  SessionsAhead ahead;
+  TrialVerdict verdict;
+  Offset offset = order.begin.end;
+  for (const TrialOrder::Entry& proposal : order.proposals) {
+    if (verdict.passed > 0 && (order.is_cancelled || clock_->Now() >= slice_end)) break;
+    if (!proposal.records.empty() && (!proposal.id.has_value() || ahead.Admit(*proposal.id, sessions))) {
+      absl::StatusOr<TrialResult> result = RunOne(order, proposal, offset);
+      if (!result.ok()) return result.status();
+      if (!result->failure.ok()) {
+        if (absl::Status undone = Undo(); !undone.ok()) return undone;
+        return TrialVerdict{verdict.passed, std::move(result->failure), clock_->Now() >= proposal.stop_at};
+      }
+      if (!result->has_run) {
+        tried_.clear();
+        is_open_ = false;
+        return TrialVerdict{.passed = order.proposals.size()};
+      }
+    }
+    offset += static_cast<int64_t>(proposal.offsets);
+    ++verdict.passed;
+  }
+  return verdict;
+}
+
+absl::StatusOr<TrialResult> TrialRunner::RunOne(const TrialOrder& order, const TrialOrder::Entry& proposal,
+                                                Offset offset) {
+  const size_t first = tried_.size();
+  for (const std::string& data : proposal.records)
+    tried_.push_back({offset + static_cast<int64_t>(tried_.size() - first), data});
+  std::vector<CommittedRecord> records;
+  records.reserve(proposal.records.size());
+  for (Tried& each : absl::MakeSpan(tried_).subspan(first))
+    records.push_back({each.offset, epoch_, each.data, &each.result, time_, &each.refusal});
+  is_open_ = true;
+  const auto is_overdue = [&] { return order.is_cancelled || clock_->Now() >= proposal.stop_at; };
+  return database_->Try(records, {is_overdue, proposal.bytes_max});
+}
+
+bool TrialRunner::HasRun(absl::Span<const CommittedRecord> records) const {
+  return std::ranges::equal(records, tried_, [this](const CommittedRecord& record, const Tried& tried) {
+    return record.offset == tried.offset && record.epoch == epoch_ && record.time == time_ && record.data == tried.data;
+  });
+}
+
+absl::StatusOr<bool> TrialRunner::Settle(absl::Span<const CommittedRecord> committed) {
+  if (!is_open_) return false;
+  if (!HasRun(committed)) {
+    if (absl::Status undone = Undo(); !undone.ok()) return undone;
+    return false;
+  }
+  for (size_t i = 0; i < committed.size(); ++i) {
+    if (committed[i].result != nullptr) *committed[i].result = std::move(tried_[i].result);
+    *committed[i].refusal = std::move(tried_[i].refusal);
+  }
+  tried_.clear();
+  is_open_ = false;
+  return true;
+}
+
+absl::Status TrialRunner::Undo() {
+  tried_.clear();
+  return std::exchange(is_open_, false) ? database_->UndoTrial() : absl::OkStatus();
+}
+
+}  // namespace quorate::quorum
