@@ -17,9 +17,9 @@
 #include <memory>
 #include <vector>
 
-#include "quorum/context/engine_context.h"
-#include "quorum/context/trial_order.h"
 #include "quorum/pending.h"
+#include "quorum/state/state_context.h"
+#include "quorum/state/trial_order.h"
 
 namespace quorate::quorum {
 
@@ -28,7 +28,7 @@ inline constexpr int16_t kDatabaseKeyLevel = 7;
 
 class Trials {
  public:
-  Trials(EngineContext& context, PendingProposals& proposals) : context_(context), proposals_(proposals) {}
+  Trials(StateContext& context, PendingProposals& proposals) : context_(context), proposals_(proposals) {}
 
   void Enable() { is_enabled_ = true; }  // before the start
   [[nodiscard]] bool is_enabled() const { return is_enabled_; }
@@ -59,7 +59,7 @@ class Trials {
   void WatchRunning();
   void StopWatching();
 
-  EngineContext& context_;
+  StateContext& context_;
   PendingProposals& proposals_;
   bool is_enabled_ = false;
   bool lacks_key_ = false;

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/system.h"
-#include "quorum/log/disk_room.h"
+#include "quorum/context/disk_room.h"
 #include "quorum/state/apply/local_call.h"
 #include "service/databases/digest_choice.h"
 #include "service/databases/sqlite/digest.h"

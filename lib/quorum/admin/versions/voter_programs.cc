@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
+#include "quorum/writes/coming_voters.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
@@ -20,32 +21,12 @@ constexpr size_t kEffectsKeptMin = 64;
 constexpr size_t kEffectsKeptMax = 1u << 17;
 
 // Whether a new quorum has neither tables from its program, nor restored or existing data.
-bool LacksFirstSchema(const EngineContext& context, const OwnProgram& program, const StateVersions& versions) {
+bool LacksFirstSchema(const StateContext& context, const OwnProgram& program, const StateVersions& versions) {
   if (versions.migrations > 0 || program.migrations() == 0 || program.works_unmigrated()) return false;
   return !raft::VoterSet(context.core->VotersAsOf(context.core->log_end().end)).notes().state_precedes_log;
 }
 
 }  // namespace
-
-std::set<NodeId> ComingVoters(const EngineContext& context) {
-  const raft::EngineCore& core = *context.core;
-  const raft::VoterSet voters(core.VotersAsOf(core.log_end().end));
-  const bool is_group = context.tenancy != nullptr;
-  std::set<NodeId> coming;
-  for (const ReplicaKey& replaced : voters.notes().replaced) {
-    // A group's seat may have gone to another host.
-    if (!is_group && voters.KeepsSeatFor(replaced.id)) coming.insert(replaced.id);
-  }
-  for (const raft::ReplicaProgress& replica : core.Progress()) {
-    const bool is_listed = std::ranges::any_of(context.options.initial_voters,
-                                               [&](const Voter& listed) { return listed.key.id == replica.key.id; });
-    const bool may_join = is_group || (is_listed && !voters.notes().is_closed);
-    if (may_join && !voters.WasRemoved(replica.key) && replica.last_fetch > context.Now() + -kProgramAnswerLife)
-      coming.insert(replica.key.id);
-  }
-  for (const Voter& voter : core.voters()) coming.erase(voter.key.id);
-  return coming;
-}
 
 // ---- This member ----
 
@@ -133,10 +114,7 @@ void VoterPrograms::LimitTrials() {
   calls_.trials().SetRoom(least);
 }
 
-// A host has a link to an observer's host, but its group has no connection to the observer.
-bool VoterPrograms::IsUp(NodeId peer) const {
-  return context_.tenancy == nullptr ? peers_.IsConnected(peer) : !context_.tenancy->IsHostDown(peer);
-}
+bool VoterPrograms::IsUp(NodeId peer) const { return context_.tenancy.IsUp(peer, peers_.IsConnected(peer)); }
 
 VoterPrograms::Stance VoterPrograms::StanceByRoom(int32_t migration) const {
   const auto found = rooms_.find(migration);

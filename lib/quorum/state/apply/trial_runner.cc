@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "quorum/writes/gathering.h"
+#include "quorum/state/gathering.h"
 
 namespace quorate::quorum {
 namespace {

@@ -15,9 +15,9 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "quorate/state_machine.h"
-#include "quorum/context/trial_order.h"
 #include "quorum/state/database/database.h"
 #include "quorum/state/session_table.h"
+#include "quorum/state/trial_order.h"
 
 namespace quorate::quorum {
 
