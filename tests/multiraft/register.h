@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "base/crc64.h"
 #include "quorate/state_machine.h"
+#include "support/workload_trial.h"
 
 namespace quorate::multiraft {
 
@@ -28,6 +29,7 @@ class Register : public StateMachine {
       if (record.result != nullptr && words[0] == "cas") *record.result = swaps ? "1" : "0";
       if (swaps || words[0] == "write") value = words.at(swaps ? 2 : 1);
       hash = ExtendCrc64(hash, record.data);
+      if (timer != nullptr) timer->Apply(record.data);
       if (on_applied) on_applied(record.offset, hash);
     }
     return absl::OkStatus();
@@ -46,11 +48,16 @@ class Register : public StateMachine {
     return absl::SimpleAtoi(fields.first, &hash) ? absl::OkStatus() : absl::DataLossError("no register");
   }
 
+  absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() override {
+    return timer == nullptr ? std::nullopt : timer->Next();
+  }
+
   [[nodiscard]] bool never_blocks() const override { return promises; }
 
   bool takes_snapshots = true;
   bool promises = false;
   std::function<void(Offset, uint64_t hash)> on_applied;
+  testing::TrialTimer* timer = nullptr;
   std::string value;
   uint64_t hash = 0;
 

@@ -30,6 +30,7 @@ struct Arguments {
   bool hashes = false;
   bool slow = false;
   bool load = false;
+  bool workloads = false;
   bool full = false;
   bool rot = false;
   bool canary = false;

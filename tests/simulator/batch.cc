@@ -61,6 +61,10 @@ class Batch {
         Note(plan, RunLoadedMembers(*seed, OptionsOf(arguments_)));
         continue;
       }
+      if (arguments_.workloads) {
+        Note(plan, RunMemberWorkload(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.restores) {
         Note(plan, RunRestores(*seed, OptionsOf(arguments_)));
         continue;
@@ -109,7 +113,7 @@ class Batch {
     }
     // A run of a supervised quorum has no plan to shrink. The report lists its failure.
     if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow ||
-        arguments_.load || arguments_.writers || arguments_.coordination || arguments_.restores || arguments_.full)
+        arguments_.load || arguments_.workloads || arguments_.writers || arguments_.coordination || arguments_.restores || arguments_.full)
       return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));

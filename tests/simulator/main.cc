@@ -42,6 +42,7 @@ int Main(int argc, char** argv) {
   parser.Add("!--no-shrink", &arguments.shrink, "report failures as they were drawn");
   parser.Add("--slow", &arguments.slow, "the disk or state machine of one member, or of all, turns slow");
   parser.Add("--load", &arguments.load, "mixed deadlines under overload, also during a restart or a voter change");
+  parser.Add("--workloads", &arguments.workloads, "an import, a burst, a slower voter, or a plain overload");
   parser.Add("--full", &arguments.full, "the disk of one member, or of all, fills up to its reserve");
   parser.Add("--rot", &arguments.rot, "logs and snapshots are damaged again and again");
   parser.Add("--writers", &arguments.writers, "clients call Write on every member, and an operator calls SetVoters");

@@ -16,7 +16,7 @@ std::string ReplayCommand(const Arguments& arguments, uint64_t seed) {
       arguments.lasting ? " --lasting" : "", arguments.sessions ? " --sessions" : "",
       arguments.disasters ? " --disasters" : "", arguments.static_voters ? " --static" : "",
       arguments.database ? " --database" : "", arguments.members ? " --members" : "",
-      arguments.far_links ? " --far" : "", arguments.slow ? " --slow" : "", arguments.load ? " --load" : "",
+      arguments.far_links ? " --far" : "", arguments.slow ? " --slow" : "", arguments.load ? " --load" : "", arguments.workloads ? " --workloads" : "",
       arguments.restores ? " --restores" : "", arguments.full ? " --full" : "", arguments.writers ? " --writers" : "",
       arguments.coordination ? " --coordination" : "", " --trace");
 }

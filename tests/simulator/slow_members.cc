@@ -15,6 +15,7 @@
 #include "simulator/supervised_quorum.h"
 #include "support/overload_trial.h"
 #include "support/timed_apply.h"
+#include "support/workload_trial.h"
 #include "testing/simulator/hooks.h"
 
 namespace quorate::testing::simulator {
@@ -88,6 +89,34 @@ class SlowMembers {
     return Result();
   }
 
+  RunResult GoWithWorkload(LoadPattern pattern) {
+    for (int i = 0; i < deployment_.voters; ++i) quorum_.At(i).listed = 3;
+    Found(3);
+    const absl::Duration per_record = absl::Milliseconds(10 + random_.Below(11));
+    for (TimedApply& apply : applies_) apply.SlowDown(per_record * (98 + random_.Below(3)) / 100);
+    const auto index_of = [first = leader_](int member) { return (first + member) % 3; };
+    const WorkloadTrial trial{
+        .write = [&](int member, absl::Duration timeout,
+                     const OverloadTrial::Ended& ended) { WriteAt(index_of(member), timeout, ended); },
+        .run_for = std::bind_front(&SlowMembers::RunFor, this),
+        .reports = std::bind_front(&SlowMembers::LeaderReports, this),
+        .epochs = [this] { return quorum_.At(leader_).node->Describe().epoch.value(); },
+        .slow_down =
+            [&](int percent) { applies_[static_cast<size_t>(index_of(2))].SlowDown(per_record * percent / 100); },
+        .change_voter =
+            [&] {
+              Start(3);
+              applies_.back().SlowDown(per_record);
+              return SetVoters({index_of(0), index_of(1), 3});
+            },
+        .trace = [this](const std::string& text) { quorum_.Trace(text); },
+        .timer = &quorum_.timer,
+        .per_write = per_record};
+    const std::string fault = trial.Run(pattern);
+    Expect(fault.empty(), fault);
+    return Result();
+  }
+
  private:
   RunResult Result() {
     result_.violation = quorum_.violation();
@@ -138,6 +167,10 @@ class SlowMembers {
     auto index = static_cast<int>(random_.Below(applies_.size()));
     for (size_t left = applies_.size(); left > 0 && !IsReadyVoter(index); --left)
       index = (index + 1) % std::ssize(applies_);
+    WriteAt(index, timeout, ended);
+  }
+
+  void WriteAt(int index, absl::Duration timeout, const OverloadTrial::Ended& ended) {
     if (quorum_.At(index).node == nullptr) return ended(absl::UnavailableError("no member is ready"));
     quorum_.At(index).node->Write({.records = {absl::StrCat(++last_record_)}, .timeout = timeout},
                                   [ended](const absl::StatusOr<Proposed>& write) { ended(write.status()); });
@@ -164,23 +197,27 @@ class SlowMembers {
     const int replaced = 1 + static_cast<int>(random_.Below(3));
     const uint64_t stalls = random_.Below(2);
     const absl::Duration stall = absl::Seconds(stalls * random_.Below(16));
-    std::vector<Voter> voters;
-    for (int i = replaced; i < replaced + 3; ++i) {
-      voters.push_back({{NodeId(i)}, {{"CONTROLLER", absl::StrCat("node-", i), 9093}}});
-      if (i < 3) continue;
+    for (int i = 3; i < replaced + 3; ++i) {
       Start(i);
       applies_.back().SlowDown(per_record_);
       quorum_.At(i).on_apply = [&apply = applies_.back(), first = static_cast<size_t>(stall / per_record_)](
                                    size_t records) mutable { apply.Spend(records + std::exchange(first, 0)); };
     }
+    return {lag + stall, SetVoters({replaced, replaced + 1, replaced + 2})};
+  }
+
+  // The result tells whether the change has ended.
+  std::function<bool()> SetVoters(std::array<int, 3> ids) {
+    std::vector<Voter> voters;
+    voters.reserve(ids.size());
+    for (const int id : ids) voters.push_back({{NodeId(id)}, {{"CONTROLLER", absl::StrCat("node-", id), 9093}}});
     const auto moved = std::make_shared<std::optional<absl::Status>>();
     quorum_.At(0).node->SetVoters(voters, {.timeout = absl::Minutes(5)},
                                   [moved](absl::Status result) { *moved = std::move(result); });
-    const auto has_ended = [this, moved] {
+    return [this, moved] {
       if (moved->has_value()) Expect((*moved)->ok(), std::string((*moved)->message()));
       return moved->has_value();
     };
-    return {lag + stall, has_ended};
   }
 
   void Start(int index) {
@@ -343,6 +380,10 @@ RunResult RunSlowMembers(uint64_t seed, const RunOptions& options) { return Slow
 
 RunResult RunLoadedMembers(uint64_t seed, const RunOptions& options) {
   return SlowMembers(seed, options, /*machines=*/6).GoLoaded(seed % 3);
+}
+
+RunResult RunMemberWorkload(uint64_t seed, const RunOptions& options) {
+  return SlowMembers(seed, options, /*machines=*/4).GoWithWorkload(static_cast<LoadPattern>(seed % kLoadPatterns));
 }
 
 }  // namespace quorate::testing::simulator

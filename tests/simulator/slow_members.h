@@ -15,6 +15,8 @@ namespace quorate::testing::simulator {
 RunResult RunSlowMembers(uint64_t seed, const RunOptions& options);
 // Callers with mixed deadlines overload a quorum, or load it fully during a restart or a change of voters (M-73, M-74).
 RunResult RunLoadedMembers(uint64_t seed, const RunOptions& options);
+// Seven seeds in a row run the workloads of support/workload_trial.h.
+RunResult RunMemberWorkload(uint64_t seed, const RunOptions& options);
 
 }  // namespace quorate::testing::simulator
 

@@ -28,6 +28,7 @@ class SupervisedQuorum::Replica final : public StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     if (const auto& on_apply = quorum_->At(index_).on_apply) on_apply(records.size());
     for (const CommittedRecord& record : records) {
+      if (quorum_->timer.Apply(record.data)) continue;
       StateId next = 0;
       if (!absl::SimpleAtoi(record.data, &next)) return absl::DataLossError("a record that nobody proposed");
       const StateId state = quorum_->At(index_).state;
@@ -40,6 +41,8 @@ class SupervisedQuorum::Replica final : public StateMachine {
     }
     return absl::OkStatus();
   }
+
+  absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() override { return quorum_->timer.Next(); }
 
   absl::StatusOr<std::unique_ptr<SnapshotSource>> CaptureSnapshot() override {
     return std::make_unique<OneRecord>(absl::StrCat(quorum_->At(index_).state));

@@ -20,6 +20,7 @@
 #include "quorate/quorum_node.h"
 #include "quorate/storage_adapters.h"
 #include "raft/observer.h"
+#include "support/workload_trial.h"
 #include "testing/sim_file_system.h"
 #include "testing/simulator/machine.h"
 #include "testing/simulator/network.h"
@@ -101,6 +102,7 @@ class SupervisedQuorum {
   [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
 
   std::function<bool(const Message&)> passes;  // if it is set, the other messages are lost
+  TrialTimer timer;
 
  private:
   class Replica;

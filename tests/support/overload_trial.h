@@ -24,9 +24,15 @@ struct OverloadTrial {
   using Ended = std::function<void(const absl::Status&)>;
   struct Calls {
     int64_t begun = 0;
+    int64_t ended = 0;
     int64_t succeeded = 0;
     int64_t unknown = 0;
 
+    void Note(const absl::Status& status) {
+      ++ended;
+      succeeded += status.ok() ? 1 : 0;
+      unknown += !status.ok() && OutcomeOf(status) == Outcome::kUnknown ? 1 : 0;
+    }
     [[nodiscard]] std::string Text() const {
       return absl::StrCat("of ", begun, " writes, ", succeeded, " succeeded and ", unknown, " ended as unknown");
     }
@@ -133,10 +139,7 @@ struct OverloadTrial {
   void OfferOne(absl::Duration every, const std::shared_ptr<Calls>& calls) const {
     const auto begin = [&](const std::vector<absl::Duration>& choice, int64_t turn) {
       ++calls->begun;
-      write(choice[static_cast<size_t>(turn) % choice.size()], [calls](const absl::Status& status) {
-        calls->succeeded += status.ok() ? 1 : 0;
-        calls->unknown += !status.ok() && OutcomeOf(status) == Outcome::kUnknown ? 1 : 0;
-      });
+      write(choice[static_cast<size_t>(turn) % choice.size()], [calls](const absl::Status& status) { calls->Note(status); });
     };
     begin(timeouts, calls->begun);
     if (!others.empty() && calls->begun % 20 == 0) begin(others, calls->begun / 20);

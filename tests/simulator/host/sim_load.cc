@@ -1,6 +1,7 @@
 // A run with too much load or a slow state machine, and no other fault. A host's groups share four apply threads.
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -11,6 +12,7 @@
 #include "base/problem_list.h"
 #include "simulator/host/sim_world.h"
 #include "support/overload_trial.h"
+#include "support/workload_trial.h"
 
 namespace quorate::multiraft::sim {
 namespace {
@@ -89,6 +91,31 @@ class LoadScene {
                             [&] { return change == Change::kMove ? Move(lag) : Restart(per_record, lag); }));
   }
 
+  void RunWorkload(testing::LoadPattern pattern) {
+    if (!AwaitCalm(world_)) return world_.Fail("the groups don't begin");
+    const absl::Duration per_record = absl::Milliseconds(20);
+    world_.Say(absl::StrCat("load: ", world_.group_count(), " groups"));
+    for (SimHost& sim : world_.hosts) sim.apply->SlowDown(per_record - world_.Draw(per_record / 50), kApplyThreads);
+    std::vector<int> hosts = world_.groups[0].stories.back().founders;
+    std::ranges::rotate(hosts, std::ranges::find(hosts, LastLeader(0)));
+    const testing::WorkloadTrial trial{
+        .write =
+            [&](int member, absl::Duration timeout, const OverloadTrial::Ended& ended) {
+              callers_ = {hosts[member]};
+              Write(timeout, ended);
+            },
+        .run_for = trial_.run_for,
+        .reports = std::bind_front(&LoadScene::Reports, this),
+        .epochs = [this] { return SumOfEpochs(world_); },
+        .slow_down =
+            [&](int percent) { world_.hosts[hosts[2]].apply->SlowDown(per_record * percent / 100, kApplyThreads); },
+        .change_voter = [&] { return MoveFrom(hosts[2]); },
+        .trace = trial_.trace,
+        .timer = &world_.timer,
+        .per_write = per_record / std::min(world_.group_count(), kApplyThreads)};
+    Expect(trial.Run(pattern));
+  }
+
   // The syncs take much of a write's timeout, and the bytes fill the hosts' windows. No group may starve.
   void RunSlowDisks() {
     const QuorumHostOptions usual;
@@ -133,9 +160,9 @@ class LoadScene {
     return calls;
   }
 
-  bool ReportsOverload() {
-    return std::ranges::any_of(world_.hosts, [](SimHost& sim) {
-      return sim.host->survey().Health(sim.host->Describe()).groups.contains("overloaded");
+  bool Reports(const std::string& problem) {
+    return std::ranges::any_of(world_.hosts, [&](SimHost& sim) {
+      return sim.host->survey().Health(sim.host->Describe()).groups.contains(problem);
     });
   }
 
@@ -171,21 +198,23 @@ class LoadScene {
     return {lag + down, is_in_sync};
   }
 
-  // Each attempt has as long as those of a Raft topic.
   OverloadTrial::Change Move(absl::Duration lag) {
+    return {lag, MoveFrom(world_.groups[0].stories.back().founders[world_.random.Below(3)])};
+  }
+
+  // The result tells whether the move has ended. Each attempt has as long as those of a Raft topic.
+  std::function<bool()> MoveFrom(int from) {
     const std::vector<int>& founders = world_.groups[0].stories.back().founders;
-    const int from = founders[world_.random.Below(3)];
     const int to = 6 - founders[0] - founders[1] - founders[2];
     std::erase(callers_, from);
     const auto result = std::make_shared<std::optional<absl::Status>>(absl::UnavailableError("not begun"));
-    const auto has_moved = [this, result, from, to] {
+    return [this, result, from, to] {
       if (!result->has_value() || (*result)->ok()) return result->has_value();
       result->reset();
       world_.hosts[LastLeader(0)].host->MoveGroup({world_.groups[0].id, NodeId(from), NodeId(to), absl::Seconds(10),
                                                    [result](absl::Status moved) { *result = std::move(moved); }});
       return false;
     };
-    return {lag, has_moved};
   }
 
   void CheckSlowApply(int factor) {
@@ -252,7 +281,7 @@ class LoadScene {
   const std::shared_ptr<std::set<int>> served_ = std::make_shared<std::set<int>>();  // the groups with a success
   std::vector<int> callers_;  // the hosts that call Write; if there are none, the leaders call Propose
   OverloadTrial trial_{[this](absl::Duration timeout, const OverloadTrial::Ended& ended) { Write(timeout, ended); },
-                       [this](absl::Duration span) { world_.RunFor(span); }, [this] { return ReportsOverload(); },
+                       [this](absl::Duration span) { world_.RunFor(span); }, [this] { return Reports("overloaded"); },
                        [this](const std::string& text) { world_.Say("load: " + text); }};
 };
 
@@ -286,6 +315,20 @@ void RunMixedLoad(World& world, uint64_t seed) { LoadScene(world, 3).RunMixed(st
 void RunUnevenLoad(World& world, uint64_t seed) {
   const uint64_t scene = seed / 4 % 3;
   LoadScene(world, 6).RunUneven(scene == 2 ? 10 : 2, /*ends_sick=*/scene == 1);
+}
+
+// A move needs a fourth host, and only one group then leaves the capacity known.
+Shape ShapeForWorkload(uint64_t seed) {
+  constexpr std::array<size_t, 3> kGroups = {1, 12, 45};
+  const bool moves = static_cast<testing::LoadPattern>(seed % testing::kLoadPatterns) == testing::LoadPattern::kVoterChange;
+  return {.hosts = moves ? 4u : 3u,
+          .groups = moves ? 1 : kGroups[seed / testing::kLoadPatterns % kGroups.size()],
+          .has_usual_groups = true,
+          .has_pool = true};
+}
+
+void RunWorkload(World& world, uint64_t seed) {
+  LoadScene(world, 0).RunWorkload(static_cast<testing::LoadPattern>(seed % testing::kLoadPatterns));
 }
 
 Shape ShapeForSlowDisks(uint64_t /*seed*/) { return {.hosts = 3, .groups = 90, .has_usual_groups = true}; }

@@ -129,6 +129,7 @@ int main(int argc, char** argv) {
   bool large_load = false;
   bool uneven_load = false;
   bool mixed_load = false;
+  bool workloads = false;
   bool slow_disks = false;
   quorate::testing::FlagParser parser("Runs the groups of several QuorumHosts through faults, in virtual time");
   parser.Add("--first", &first, "the first seed");
@@ -142,6 +143,7 @@ int main(int argc, char** argv) {
   parser.Add("--large-load", &large_load, "the same with 1,000 groups, for a minute");
   parser.Add("--uneven-load", &uneven_load, "overloads hosts of different speeds");
   parser.Add("--mixed-load", &mixed_load, "mixes deadlines under overload, also during a restart or a move");
+  parser.Add("--workloads", &workloads, "runs an import, a burst, a slower host, or a plain overload");
   parser.Add("--slow-disks", &slow_disks, "overloads hosts whose disks are all slow, and checks that no group starves");
   parser.Add("--mutants", &mutants, "checks that each seeded bug is found");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
@@ -152,6 +154,7 @@ int main(int argc, char** argv) {
   if (large_load) run = sim::RunLoadSeed<true>;
   if (uneven_load) run = sim::RunSceneSeed<sim::ShapeForUnevenLoad, sim::RunUnevenLoad>;
   if (mixed_load) run = sim::RunSceneSeed<sim::ShapeForMixedLoad, sim::RunMixedLoad>;
+  if (workloads) run = sim::RunSceneSeed<sim::ShapeForWorkload, sim::RunWorkload>;
   if (slow_disks) run = sim::RunSceneSeed<sim::ShapeForSlowDisks, sim::RunSlowDisks>;
   return (mutants ? sim::FindSeededBugs() : sim::RunSeeds(run, first, std::max(first, last), twice, verbose)) == 0 ? 0
                                                                                                                    : 1;

@@ -301,6 +301,7 @@ void World::Open(int host, int group, uint32_t generation) {
   CheckVote(host, group, generation);
   OpenReplica replica{generation, std::make_unique<Register>(), nullptr, nullptr};
   replica.state->takes_snapshots = takes_snapshots_;
+  if (group == 0) replica.state->timer = &timer;
   replica.state->promises = applies_inline_;
   replica.state->on_applied = [this, story, host, group](Offset offset, uint64_t hash) {
     hosts[host].apply->Spend(1);

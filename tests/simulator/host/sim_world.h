@@ -136,6 +136,7 @@ class World {
   [[nodiscard]] int host_count() const { return static_cast<int>(hosts.size()); }
   [[nodiscard]] int group_count() const { return static_cast<int>(groups.size()); }
 
+  testing::TrialTimer timer;  // of group 0
   Xoshiro random;
   simulator::Scheduler scheduler;
   std::vector<SimHost> hosts;
@@ -204,6 +205,8 @@ Shape ShapeForUnevenLoad(uint64_t seed);
 void RunUnevenLoad(World& world, uint64_t seed);
 Shape ShapeForMixedLoad(uint64_t seed);
 void RunMixedLoad(World& world, uint64_t seed);
+Shape ShapeForWorkload(uint64_t seed);
+void RunWorkload(World& world, uint64_t seed);
 Shape ShapeForSlowDisks(uint64_t seed);
 void RunSlowDisks(World& world, uint64_t seed);
 
