@@ -97,7 +97,7 @@ class LoadScene {
     world_.Say(absl::StrCat("load: ", world_.group_count(), " groups"));
     for (SimHost& sim : world_.hosts) sim.apply->SlowDown(per_record - world_.Draw(per_record / 50), kApplyThreads);
     std::vector<int> hosts = world_.groups[0].stories.back().founders;
-    std::ranges::rotate(hosts, std::ranges::find(hosts, LastLeader(0)));
+    std::rotate(hosts.begin(), std::ranges::find(hosts, LastLeader(0)), hosts.end());
     const testing::WorkloadTrial trial{
         .write =
             [&](int member, absl::Duration timeout, const OverloadTrial::Ended& ended) {
