@@ -17,8 +17,8 @@ absl::StatusOr<std::string> Format(const absl::StatusOr<quorate::SqlRows>& rows)
 
 }  // namespace
 
-// Your own service lists its tables here, and adds a migration for each later change. A new one sets
-// rules_2_from = 1. This program was released with the first rules, so the second ones begin at a later migration.
+// Your own service lists its tables here, and adds a migration for each later change. It leaves out
+// rules_2_from, which this program keeps only because databases of its earlier releases have those texts.
 Database::Database(const std::string& directory)
     : SqliteStateMachine({.directory = directory,
                           .migrations = {"-- The clients create their own tables.", "-- The second rules begin."},

@@ -37,6 +37,8 @@ link_dependencies() {
   ln -s "/usr/lib/$machine"/lib{crypto,protobuf,re2,ssl,z}.so "$1/lib"
   ln -s /usr/include/sqlite3.h "$2/include"
   ln -s "/usr/lib/$machine/libsqlite3.so" "$2/lib"
+  ln -s /usr/include/mpfr.h "/usr/include/$machine/gmp.h" "$1/include"
+  ln -s "/usr/lib/$machine/libmpfr.so" "$1/lib"
   # Abseil's package finds its prefix from where it lies. Its version file would refuse 32 bits.
   ln -s "/usr/lib/$machine"/libabsl_* "$1/lib/$machine"
   cp -r "/usr/lib/$machine/cmake/absl" "$1/lib/$machine/cmake"

@@ -27,12 +27,12 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
-#include "quorum/context/engine_context.h"
 #include "quorum/context/level_gate.h"
 #include "quorum/context/peer_links.h"
 #include "quorum/flow/admission.h"
 #include "quorum/log/log_driver.h"
 #include "quorum/pending.h"
+#include "quorum/state/state_context.h"
 #include "quorum/writes/batch_pace.h"
 #include "quorum/writes/group_validator.h"
 #include "quorum/writes/pending_reads.h"
@@ -80,7 +80,7 @@ class PendingCalls {
 
 class Calls {
  public:
-  Calls(EngineContext& context, PeerLinks& peers, const LevelGate& level_gate, LogDriver& log)
+  Calls(StateContext& context, PeerLinks& peers, const LevelGate& level_gate, LogDriver& log)
       : context_(context), peers_(peers), level_gate_(level_gate), log_(log) {}
 
   [[nodiscard]] absl::Status Refusal() const;  // OK, or the reason why leader-only calls are refused now
@@ -144,7 +144,7 @@ class Calls {
   void FinishRead(raft::ReadOutcome outcome);
   [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
 
-  EngineContext& context_;
+  StateContext& context_;
   PeerLinks& peers_;
   const LevelGate& level_gate_;
   LogDriver& log_;

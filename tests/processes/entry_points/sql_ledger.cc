@@ -11,8 +11,9 @@ namespace {
 class SqlLedger final : public SqliteStateMachine {
  public:
   explicit SqlLedger(const std::string& database)
-      : SqliteStateMachine(
-            {.directory = database, .schema = "CREATE TABLE small (record); CREATE TABLE large (record)"}) {}
+      : SqliteStateMachine({.directory = database,
+                            .schema = "CREATE TABLE small (record); CREATE TABLE large (record)",
+                            .migrations = {""}}) {}
 
   absl::StatusOr<std::string> Query(absl::string_view) {
     const absl::StatusOr<SqlRows> rows = RunSql("SELECT record FROM small UNION ALL SELECT record FROM large");

@@ -42,8 +42,7 @@ class ReportedDatabase final : public SqliteStateMachine {
   explicit ReportedDatabase(const std::string& directory)
       : SqliteStateMachine({.directory = directory,
                             .migrations = {kTables, "CREATE TABLE later (id INTEGER PRIMARY KEY)"},
-                            .set_up = AddFunction,
-                            .rules_2_from = 1}) {}
+                            .set_up = AddFunction}) {}
 
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     ++records_;
