@@ -664,7 +664,8 @@ void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
 }
 
 void HostNode::ReachedMark(uint64_t token, Offset end) {
-  digests_.Take(engine_->comparisons().orders(), {token, end, applier_.versions().effects_hash()});
+  const StateVersions& versions = applier_.versions();
+  digests_.Take(engine_->comparisons().orders(), {token, end, versions.refusals_hash, versions.changes_hash});
 }
 
 void HostNode::Progressed() {

@@ -15,3 +15,10 @@ foreach(database sqlite rocksdb)
       DEPENDS quorate::${database} quorate::member quorate::testing ${${database}_needs})
   endif()
 endforeach()
+# The adapter and the simulator come from their archives, without the engine that their targets bring.
+if(TARGET quorate_sqlite)
+  quorate_test(sqlite_mutants SOURCES sqlite_mutants_test.cc LABELS mutants
+    DEPENDS $<TARGET_FILE:quorate_sqlite> $<TARGET_FILE:quorate_testing> quorate_simulated PkgConfig::LIBSQLITE
+            PkgConfig::LIBMPFR OpenSSL::Crypto)
+  add_dependencies(test_sqlite_mutants quorate_sqlite quorate_testing)
+endif()

@@ -210,7 +210,13 @@ TEST_CASE("A program that lacks or has edited an applied migration is refused") 
     CHECK(replica.Digest() == before);
     REQUIRE(AwaitCheckpoint(replica, copy.path()).ok());
   }
-  CHECK_THAT(OpeningOf({.directory = root.path()}), matchers::Contains("which this program lacks"));
+  {
+    SqlReplica newer({.directory = root / "newer", .migrations = {kShopTables, ""}});
+    REQUIRE(newer.Open().ok());
+    REQUIRE(newer.Migrate(1) + newer.Migrate(2) == "");
+  }
+  CHECK_THAT(OpeningOf({.directory = root / "newer", .migrations = {kShopTables}}),
+             matchers::Contains("which this program lacks"));
   CHECK_THAT(OpeningOf({.directory = root.path(), .migrations = {""}}), matchers::Contains("edited migration 1"));
 
   SqlReplica edited({.directory = root / "new", .migrations = {"CREATE TABLE users (id)"}});

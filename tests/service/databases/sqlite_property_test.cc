@@ -135,7 +135,8 @@ std::string DrawSql(absl::string_view pattern, Random& random) {
         "$w;;WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT max(i) FROM n",
         "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) INSERT INTO $t (a, b) SELECT 9 + i, zeroblob(9000) FROM "
         "n",
-        "client:CREATE VIRTUAL TABLE terms USING fts5vocab (words, row); INSERT INTO words SELECT term, doc FROM terms",
+        "client:CREATE VIRTUAL TABLE terms USING fts5vocab (words, row); INSERT INTO words (rowid, a) SELECT random(), "
+        "term FROM terms",
         "INSERT INTO words (words, rank) VALUES ('rank', 'bm25(0.$n, $n)');;$k"}},
       {'e', {"$v", "$v", "$n", "$n", "$f", "$f", "$e + $e", "$e || $e"}},
       {'f',

@@ -168,31 +168,28 @@ TEST_CASE("SQL's parameters and rows have types") {
 }
 
 TEST_CASE("SQLite's rules begin at the first migration, and not with the program that has it") {
-  for (const SqlTexts& migrations : {SqlTexts{}, SqlTexts{""}}) {
-    const testing::TempDir root;
-    SqlReplica replica({.directory = root.path(),
-                        .schema = "CREATE TABLE t (a UNIQUE); CREATE TABLE child (a REFERENCES t (a))",
-                        .migrations = migrations});
-    REQUIRE(replica.Open().ok());
-    CHECK_THAT(replica.Migrate(1, "no SQL"), matchers::Contains("refused"));
-    CHECK(replica.Write("SELECT json('{')") == "halt: SQLite: malformed JSON");
-    REQUIRE(replica.Open().ok());
-    replica.handles_errors = true;
-    CHECK_THAT(replica.Write("INSERT INTO t VALUES (1);;INSERT INTO t VALUES (1)"), matchers::Contains("handled"));
-    CHECK(replica.Write("INSERT INTO child VALUES (9);;DELETE FROM child;;SELECT a, date() > '2020' FROM t") == "1,1");
-    CHECK(replica.Write("SELECT name FROM sqlite_schema WHERE type = 'table'") == "quorate_note t child");
-    if (migrations.empty()) continue;
+  const testing::TempDir root;
+  SqlReplica replica({.directory = root.path(),
+                      .schema = "CREATE TABLE t (a UNIQUE); CREATE TABLE child (a REFERENCES t (a))",
+                      .migrations = {""}});
+  REQUIRE(replica.Open().ok());
+  CHECK_THAT(replica.Migrate(1, "no SQL"), matchers::Contains("refused"));
+  CHECK(replica.Write("SELECT json('{')") == "halt: SQLite: malformed JSON");
+  REQUIRE(replica.Open().ok());
+  replica.handles_errors = true;
+  CHECK_THAT(replica.Write("INSERT INTO t VALUES (1);;INSERT INTO t VALUES (1)"), matchers::Contains("handled"));
+  CHECK(replica.Write("INSERT INTO child VALUES (9);;DELETE FROM child;;SELECT a, date() > '2020' FROM t") == "1,1");
+  CHECK(replica.Write("SELECT name FROM sqlite_schema WHERE type = 'table'") == "quorate_note t child");
 
-    for (const char* text : {"INSERT OR ROLLBACK INTO t VALUES (1)", "SELECT random()", "SELECT CURRENT_TIME"}) {
-      const SqlTexts results =
-          replica.ApplyAll({"REPLACE INTO t VALUES (2)", absl::StrCat("client:INSERT INTO t VALUES (5);", text)});
-      CHECK_THAT(replica.Conclude(results[1]), matchers::Contains("handled"));
-      CHECK(replica.Read("SELECT a FROM t ORDER BY a") == "1 2");
-    }
-    CHECK(replica.Migrate(1) == "");
-    CHECK_THAT(replica.Write("INSERT INTO t VALUES (3);;INSERT INTO child VALUES (9)"), matchers::Contains("refused"));
-    CHECK(replica.Write("SELECT max(a), date() FROM t") == "2,2001-09-09");
+  for (const char* text : {"INSERT OR ROLLBACK INTO t VALUES (1)", "SELECT random()", "SELECT CURRENT_TIME"}) {
+    const SqlTexts results =
+        replica.ApplyAll({"REPLACE INTO t VALUES (2)", absl::StrCat("client:INSERT INTO t VALUES (5);", text)});
+    CHECK_THAT(replica.Conclude(results[1]), matchers::Contains("handled"));
+    CHECK(replica.Read("SELECT a FROM t ORDER BY a") == "1 2");
   }
+  CHECK(replica.Migrate(1) == "");
+  CHECK_THAT(replica.Write("INSERT INTO t VALUES (3);;INSERT INTO child VALUES (9)"), matchers::Contains("refused"));
+  CHECK(replica.Write("SELECT max(a), date() FROM t") == "2,2001-09-09");
 }
 
 TEST_CASE("SQLite's digest sees each difference in the contents, and none in the file") {

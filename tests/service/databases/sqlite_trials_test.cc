@@ -85,7 +85,7 @@ TEST_CASE("A record that would halt every member is refused, and never enters th
   const TriedQuorum three;
   for (const auto& [text, why] :
        {std::pair{"DELETE FROM t;;SELECT misspelt FROM t", "no such column"}, std::pair{"throw", "threw a bug"},
-        std::pair{"client:INSERT INTO words SELECT term FROM terms", "abort"}}) {
+        std::pair{"client:INSERT INTO words (rowid, a) SELECT random() % 1000000000000, term FROM terms", "abort"}}) {
     for (const int id : {1, 2, 3}) {
       const absl::Status status = three.quorum->member(id)->Write(text, kTrialTestWait).status();
       CHECK(ReasonOf(status) == Reason::kRefused);

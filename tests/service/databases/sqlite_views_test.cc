@@ -462,7 +462,7 @@ TEST_CASE("A member writes and compares beside an endless query on a reader, and
   REQUIRE(testing::WaitUntil([&] { return signal.calls > 0; }, absl::Minutes(1)));
   CHECK(member->Write("INSERT INTO t VALUES (1)", {.timeout = absl::Minutes(1)}).ok());
   const std::string digest = member->CompareReplicas(absl::Minutes(1)).value().digests.at(NodeId(1)).value();
-  CHECK(digest == member->Read([&] { return replica.Digest(); }, absl::Minutes(1)).value());
+  CHECK(digest.starts_with(member->Read([&] { return replica.Digest(); }, absl::Minutes(1)).value() + " changes="));
   member.reset();
   CHECK(ReasonOf(ended.get_future().get()) == Reason::kShuttingDown);
 }

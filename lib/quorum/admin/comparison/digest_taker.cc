@@ -77,7 +77,8 @@ absl::StatusOr<std::string> DigestTaker::Checked(absl::StatusOr<std::string> dig
   if (!digest.ok())
     return MakeError(Reason::kRefused, Outcome::kUnknown, absl::StrCat("digest failed: ", digest.status().message()));
   // The verdict then agrees with M-243's.
-  if (mark.effects_hash != 0) absl::StrAppend(&*digest, " refusals=", absl::Hex(mark.effects_hash));
+  if (mark.refusals_hash != 0) absl::StrAppend(&*digest, " refusals=", absl::Hex(mark.refusals_hash));
+  if (mark.changes_hash != 0) absl::StrAppend(&*digest, " changes=", absl::Hex(mark.changes_hash));
   return digest;
 }
 

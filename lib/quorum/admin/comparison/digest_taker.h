@@ -35,7 +35,8 @@ class DigestTaker {
   struct Mark {
     uint64_t token = 0;
     Offset end = {};
-    uint64_t effects_hash = 0;  // as of `end`
+    uint64_t refusals_hash = 0;  // as of `end`
+    uint64_t changes_hash = 0;   // likewise
   };
 
   explicit DigestTaker(Parts parts) : parts_(std::move(parts)) {}
