@@ -93,6 +93,8 @@ TEST_CASE("From the key on, each change of an ordinary table's rows is hashed") 
     INFO(change);
     CHECK(hashes.insert(hash_of(change)).second);
   }
+  const std::string generated = "CREATE TABLE g (a, b AS (a + 1), c);;INSERT INTO g (a) VALUES ";
+  CHECK(hash_of(generated + "(1)") == hash_of(generated + "(2)"));  // or SQLite 3.40 and 3.54 would differ
   CHECK(hash_of("DELETE FROM t", /*has_key=*/false) == 0);
   CHECK(hash_of("DELETE FROM w;;INSERT INTO t VALUES (1, 1)") == 0);
   CHECK(hash_of("INSERT INTO f VALUES ('word')") == 0);

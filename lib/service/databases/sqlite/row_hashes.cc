@@ -20,7 +20,7 @@ uint64_t ExtendRowHash(uint64_t crc, int tag, uint64_t number) {
 }
 
 uint64_t ExtendRowHash(uint64_t crc, sqlite3_value* value) {
-  const int type = value == nullptr ? SQLITE_NULL : sqlite3_value_type(value);
+  const int type = sqlite3_value_type(value);
   if (type == SQLITE_NULL) return ExtendRowHash(crc, type, 0);
   if (type == SQLITE_INTEGER || type == SQLITE_FLOAT) {
     // SQLite stores a REAL column's whole number as an integer, and its releases differ in which one the hook gets.
@@ -50,11 +50,17 @@ void RowHashes::AddRow(void* self, sqlite3* db, int action, const char* database
   // A table without rowids gives 0. Its first column stands for the key, because releases of SQLite differ in the old
   // value of a column that was added later.
   const int columns = action != SQLITE_DELETE ? sqlite3_preupdate_count(db) : static_cast<int>(old_rowid == 0);
+  const uint64_t of_key = crc;
   for (int column = 0; column < columns; ++column) {
     sqlite3_value* value = nullptr;
     const int code = (action == SQLITE_DELETE ? sqlite3_preupdate_old : sqlite3_preupdate_new)(db, column, &value);
     if (code == SQLITE_NOMEM) scope->fault.Update(absl::InternalError("SQLite: out of memory"));
-    crc = ExtendRowHash(crc, code == SQLITE_OK ? value : nullptr);
+    if (code != SQLITE_OK) {
+      // The table has a virtual generated column. Releases of SQLite then give the other values in different places.
+      crc = of_key;
+      break;
+    }
+    crc = ExtendRowHash(crc, value);
   }
   auto sum = scope->row_hashes.find(table);
   if (sum == scope->row_hashes.end()) sum = scope->row_hashes.emplace(table, 0).first;
