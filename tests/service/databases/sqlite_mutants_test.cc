@@ -1,6 +1,7 @@
 // Checks that the simulator finds seeded bugs in the leader's trials. This program links the engine's copy that has
 // them.
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "service/databases/careless_sql.h"
@@ -20,10 +21,16 @@ TEST_CASE("Careless SQL finds each seeded bug of the trials") {
   };
   for (const Mutant& mutant : mutants) {
     INFO(mutant.what);
-    const testing::OneMutant on(mutant.id);
-    bool is_found = false;
-    for (uint64_t seed = 2; !is_found && seed <= 60; seed += 2) is_found = !SimulateCarelessSql(seed).empty();
-    CHECK(is_found);
+    const auto simulate = [&](uint64_t seed) {
+      const testing::OneMutant on(mutant.id);
+      return SimulateCarelessSql(seed);
+    };
+    uint64_t seed = 0;
+    std::string report;
+    while (report.empty() && seed < 60) report = simulate(seed += 2);
+    INFO(report.substr(0, 300));
+    CHECK_FALSE(report.empty());
+    CHECK(SimulateCarelessSql(seed) == "");
   }
 }
 

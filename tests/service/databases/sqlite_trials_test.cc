@@ -178,8 +178,7 @@ TEST_CASE("A failing proposal costs no other one in its batch") {
 TEST_CASE("A repeated write isn't tried, so it gets its first result") {
   const TriedQuorum three;
   QuorumNode& node = *three.quorum->member(1)->node();
-  const SessionId session =
-      Await<absl::StatusOr<SessionId>>([&](auto done) { node.OpenSession(kTrialTestWait, done); }).value();
+  const SessionId session = three.quorum->member(1)->OpenSession(kTrialTestWait).value();
   // A second run couldn't be prepared.
   const Proposal proposal{
       .records = {"DROP TABLE archive;;SELECT 7"}, .timeout = kTrialTestWait, .id = ProposalId{session, 0}};
