@@ -9,7 +9,7 @@ quorate_room(quorum
     admin/versions/host_version.cc admin/versions/voter_programs.cc
     context/disk_room.cc context/engine_context.cc context/host_intake.cc context/host_turns.cc
     context/inline_executor.cc context/level_gate.cc context/peer_links.cc context/side_link.cc context/tenancy.cc
-    flow/admission.cc flow/lag.cc flow/pay_down.cc flow/shared_window.cc flow/slow_leader.cc flow/window.cc
+    flow/admission.cc flow/lag.cc flow/shared_window.cc flow/slow_leader.cc flow/window.cc
     log/damaged_log.cc log/directory_watch.cc log/disk_watch.cc log/log_driver.cc log/repair_link.cc
     state/database_note.cc state/database_settings.cc state/refusals.cc state/session_table.cc state/state_context.cc
     state/state_versions.cc

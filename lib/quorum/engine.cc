@@ -468,7 +468,7 @@ void Engine::Flush() {
     calls_.ExpireCalls();
     feed_.FeedSink(/*is_awaited=*/write_path_.has_writes() || !calls_.reads().NextDeadline().is_infinite());
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
-    calls_.admission().AfterEvents(feed_.reached(), lag_.pay_down(), lag_.recent_cost());
+    calls_.admission().AfterEvents(feed_.reached(), lag_.awaited(), lag_.recent_cost());
     UpdateLeadership();
     catch_up_.AfterEvents();
     lag_.AfterEvents(catch_up_);

@@ -239,7 +239,7 @@ TEST_CASE("M-73: one slow record fails no hasty call that can wait for it", "[qu
   CHECK(trio.writes.succeeded == 200);
 }
 
-TEST_CASE("M-74: a member that restarts under load pays its lag down before it is ready", "[quorum][overload]") {
+TEST_CASE("M-74: a member that restarts under load catches up before it is ready", "[quorum][overload]") {
   TimedTrio trio(absl::Milliseconds(40));
   const int id = trio.leader % 3 + 1;
   const auto write_for = [&](int seconds) {

@@ -155,14 +155,14 @@ void Admission::NoteSkipped(Offset end, int64_t records) {
   if (shared() != nullptr) batch->ticket.trip.left.records -= records;
 }
 
-void Admission::AfterEvents(Offset applied, const PayDown& pay_down, const RecentCost& recent_cost) {
+void Admission::AfterEvents(Offset applied, NodeId awaited, const RecentCost& recent_cost) {
   const Offset applied_before = std::exchange(applied_, applied);
   recent_cost_ = recent_cost;
-  share_ = pay_down.share();
+  share_ = awaited == kNoNode ? 1 : kThrottledShare;
   if (overload_ends_at_.is_infinite()) {
-    awaited_ = pay_down.awaited();
-  } else if (pay_down.awaited() != kNoNode && pay_down.awaited() != awaited_) {
-    awaited_ = pay_down.awaited();
+    awaited_ = awaited;
+  } else if (awaited != kNoNode && awaited != awaited_) {
+    awaited_ = awaited;
     RaiseOverload();
   }
   context_.turns.End(Work::kWindow);

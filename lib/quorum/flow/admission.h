@@ -21,8 +21,8 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "quorum/context/engine_context.h"
-#include "quorum/flow/pay_down.h"
 #include "quorum/flow/shared_window.h"
+#include "quorum/flow/throttle.h"
 #include "quorum/flow/window.h"
 #include "quorum/pending.h"
 
@@ -42,7 +42,7 @@ class Admission {
   // The apply thread calls it after each call of the state machine.
   void NoteWork(int64_t nanos) { worked_ns_.fetch_add(nanos, std::memory_order_relaxed); }
   // Call it after every few events, with the state machine's position.
-  void AfterEvents(Offset applied, const PayDown& pay_down, const RecentCost& recent_cost);
+  void AfterEvents(Offset applied, NodeId awaited, const RecentCost& recent_cost);
   [[nodiscard]] bool is_overloaded() const { return !overload_ends_at_.is_infinite(); }
   [[nodiscard]] Instant NextDeadline() const;
   // The leadership has ended.
@@ -99,7 +99,7 @@ class Admission {
   std::optional<Episode> episode_;
   double share_ = 1;
   NodeId awaited_ = kNoNode;  // stays during an overload, because a slower replica's debt comes and goes
-  Rest rest_;
+  Throttle rest_;
   Instant overload_ends_at_ = Instant::Infinite();
 };
 

@@ -9,19 +9,19 @@
 #include "base/little_endian.h"
 #include "quorate/limits.h"
 #include "quorum/flow/shared_window.h"
+#include "quorum/flow/throttle.h"
 #include "raft/apply_backlog.h"
 
 namespace quorate::quorum {
 namespace {
 
-constexpr absl::Duration kCaughtUpLag = absl::Seconds(1);
 // Notes, questions and the leader's own record are no finer than this.
 constexpr absl::Duration kLagStep = absl::Milliseconds(100);
 // One call of Apply can take a leader's whole window.
 constexpr absl::Duration kLagNoteLife = absl::Seconds(3);
 // It spans the pause between two attempts of a Raft topic's move.
 constexpr absl::Duration kNewcomerLife = absl::Seconds(15);
-constexpr double kSaturatedShare = 0.7;  // a leader that pays down is saturated too
+constexpr double kSaturatedShare = 0.7;  // a throttled leader is saturated too
 constexpr double kSpareShare = 0.5;
 
 // A host's port has a strand too. A call from that one is a race, which tests on a single thread would otherwise miss.
@@ -34,19 +34,20 @@ void Lag::AfterEvents(const CatchUp& catch_up) {
   const bool works = feed_.finished() < core.high_watermark();
   if (works != is_working_ || feed_.reached() != measured_end_) MeasureWork(works);
   own_wait_ = catch_up.LastingLag();
-  has_state_ = catch_up.has_state();
+  is_ready_ = catch_up.has_state() && catch_up.is_done();
   if (std::exchange(epoch_, core.epoch()) != core.epoch()) {
     sent_ = {};
-    passages_.clear();
+    milestones_.clear();
     received_.clear();
-    pay_down_ = {};
+    reviews_.clear();
+    awaited_ = kNoNode;
   }
   if (core.role() != ReplicaRole::kLeader) return SendNoteIfDue(catch_up);
-  if (passages_.empty()) passages_ = {{feed_.reached(), Instant()}};
+  if (milestones_.empty()) milestones_ = {{feed_.reached(), Instant()}};
   for (const NodeId voter : std::exchange(to_ask_, {})) link_.Ask(voter, SideTopic::kLag, "");
-  if (feed_.reached() <= passages_.back().end) return;
+  if (feed_.reached() <= milestones_.back().end) return;
   const Instant now = context_.Now();
-  NotePassage(now);
+  NoteMilestone(now);
   if (now - watched_at_ >= kLagStep) WatchFollowers(now);
 }
 
@@ -82,7 +83,7 @@ void Lag::SendNoteIfDue(const CatchUp& catch_up) {
 void Lag::SendNote(NodeId leader) {
   sent_ = {.reached = feed_.reached(), .at = context_.Now()};
   std::string bytes;
-  AppendLittleEndian<int64_t>((has_state_ ? feed_.applied_end() : kNoOffset).value(), &bytes);
+  AppendLittleEndian<int64_t>((is_ready_ ? feed_.applied_end() : kNoOffset).value(), &bytes);
   AppendLittleEndian<int64_t>(sent_.reached.value(), &bytes);
   AppendLittleEndian(static_cast<uint8_t>(100 * BusyShare(sent_.at)), &bytes);
   link_.Ask(leader, SideTopic::kLag, bytes);
@@ -125,17 +126,17 @@ std::vector<ReplicaKey> Lag::Loading() const {
 
 // ---- The measure ----
 
-void Lag::NotePassage(Instant now) {
-  if (passages_.size() == 1 || now - passages_.back().at >= kLagStep) passages_.push_back({{}, now});
-  passages_.back().end = feed_.reached();
-  while (now - passages_[1].at > kCaughtUpLag) passages_.erase(passages_.begin());
+void Lag::NoteMilestone(Instant now) {
+  if (milestones_.size() == 1 || now - milestones_.back().at >= kLagStep) milestones_.push_back({{}, now});
+  milestones_.back().end = feed_.reached();
+  while (now - milestones_[1].at > kCaughtUpLag) milestones_.erase(milestones_.begin());
 }
 
 // No rule tells longer lags apart, so they are infinite.
 absl::Duration Lag::LagAt(Instant now, Offset reached) const {
-  const auto passage = std::ranges::upper_bound(passages_, reached, {}, &Passage::end);
-  if (passage == passages_.end()) return absl::ZeroDuration();
-  return passage == passages_.begin() ? absl::InfiniteDuration() : now - passage->at;
+  const auto milestone = std::ranges::upper_bound(milestones_, reached, {}, &Milestone::end);
+  if (milestone == milestones_.end()) return absl::ZeroDuration();
+  return milestone == milestones_.begin() ? absl::InfiniteDuration() : now - milestone->at;
 }
 
 // A replica moves in steps of one call of Apply, and its lag is least when it reports one. Its callers, and its writes
@@ -144,11 +145,12 @@ absl::Duration Lag::LagBy(Instant now, const Note& note) const {
   return std::max(LagAt(now, note.reached), note.lag_before);
 }
 
-// A newcomer may lead as soon as it votes, and its lag then delays all writes. So it first gets all that is paid down.
+// A newcomer may lead as soon as it votes, and its lag then delays all writes. So it first catches up fully.
 bool Lag::IsBehind(const raft::ReplicaProgress& replica) const {
   const Note* const note = replica.busy ? NoteOf(replica.key) : nullptr;
   if (note == nullptr) return false;
-  if (newcomers_.contains(replica.key.id) && pay_down_.Awaits(replica.key)) return true;
+  const auto review = reviews_.find(replica.key);
+  if (newcomers_.contains(replica.key.id) && review != reviews_.end() && review->second.gains) return true;
   return LagBy(context_.Now(), *note) > kCaughtUpLag;
 }
 
@@ -161,7 +163,7 @@ std::vector<ReplicaKey> Lag::Behind() const {
   return behind;
 }
 
-// ---- Paying down ----
+// ---- Whom the leader waits for ----
 
 void Lag::ExpectNewcomer(NodeId node) {
   if (IsOnStrand(context_)) newcomers_[node] = context_.Now() + kNewcomerLife;
@@ -170,23 +172,48 @@ void Lag::ExpectNewcomer(NodeId node) {
 void Lag::WatchFollowers(Instant now) {
   watched_at_ = now;
   std::erase_if(newcomers_, [now](const auto& newcomer) { return newcomer.second < now; });
-  std::vector<raft::ReplicaProgress> busy = context_.core->Progress();
-  std::erase_if(busy, [](const raft::ReplicaProgress& replica) { return !replica.busy; });
+  const std::vector<raft::ReplicaProgress> replicas = context_.core->Progress();
   std::erase_if(received_, [&](const auto& entry) {
-    const auto has_sent_it = [&](const raft::ReplicaProgress& replica) { return replica.key.Matches(entry.first); };
-    return now - entry.second.at > kCaughtUpLag && std::ranges::none_of(busy, has_sent_it);
+    const auto is_busy = [&](const raft::ReplicaProgress& each) { return each.busy && each.key.Matches(entry.first); };
+    return now - entry.second.at > kCaughtUpLag && std::ranges::none_of(replicas, is_busy);
   });
-  std::vector<PayDown::Replica> awaited;
-  for (const raft::ReplicaProgress& replica : busy) {
-    const auto is_it = [&](const Voter& voter) { return voter.key.Matches(replica.key); };
-    if (!newcomers_.contains(replica.key.id) && std::ranges::none_of(context_.core->voters(), is_it)) continue;
-    const Note* const note = NoteOf(replica.key);
-    const Note known = note == nullptr ? Note{.reached = Offset(0)} : *note;
-    awaited.push_back({replica.key, known.reached, LagBy(now, known)});
+  const std::vector<Voter>& voters = context_.core->voters();
+  size_t caught_up = 1;
+  NodeId slow_voter = kNoNode;
+  std::map<ReplicaKey, Review> reviews;
+  awaited_ = kNoNode;
+  for (const raft::ReplicaProgress& replica : replicas) {
+    const bool votes = std::ranges::any_of(voters, [&](const Voter& voter) { return voter.key.Matches(replica.key); });
+    const Note* const note = replica.busy ? NoteOf(replica.key) : nullptr;
+    // A voter that is down isn't busy, but its log ends.
+    if (votes && (note != nullptr ? LagBy(now, *note) : LagAt(now, replica.durable_end)) <= kCaughtUpLag) {
+      ++caught_up;
+    } else if (votes && note != nullptr) {
+      slow_voter = replica.key.id;
+    }
+    if (note == nullptr || (!votes && !newcomers_.contains(replica.key.id))) continue;
+    if (const std::optional<Review> review = ReviewOf(now, replica.key, *note)) {
+      reviews.emplace(replica.key, *review);
+      if (review->gains && now - note->at <= kLagNoteLife) awaited_ = replica.key.id;
+    }
   }
-  pay_down_.Watch(now, feed_.reached(), awaited);
+  reviews_ = std::move(reviews);
+  if (2 * caught_up <= voters.size() && awaited_ == kNoNode) awaited_ = slow_voter;
   SharedWindow* const shared = context_.tenancy.shared_window();
-  if (pay_down_.share() < 1 && shared != nullptr) shared->PayDownFrom(now);
+  if (awaited_ != kNoNode && shared != nullptr) shared->EngageThrottle(now);
+}
+
+// Returns nothing if nobody waits for the replica. The wait begins before it stops being caught up, and ends well
+// before that, so that a restart's gate doesn't find it behind again at once.
+std::optional<Lag::Review> Lag::ReviewOf(Instant now, const ReplicaKey& replica, const Note& note) const {
+  const auto found = reviews_.find(replica);
+  const Review* const last = found == reviews_.end() ? nullptr : &found->second;
+  const bool is_wanted = note.applied == kNoOffset || !newcomers_.empty() || (last != nullptr && last->gains);
+  if (!is_wanted || LagBy(now, note) <= (last != nullptr ? raft::kBusyLag : raft::kSlowLag)) return std::nullopt;
+  const int64_t gap = feed_.reached() - note.reached;
+  // A replica that loads a snapshot, or hangs, hasn't shown its speed yet.
+  if (last == nullptr || now - note.at > kLagNoteLife) return Review{now, gap};
+  return now - last->at < kReviewPeriod ? *last : Review{now, gap, gap < last->gap};
 }
 
 // ---- Costs ----

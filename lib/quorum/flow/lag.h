@@ -7,6 +7,9 @@
 // A note also has the sender's *busy share*: the part of the last second in which it had records to apply. A leader
 // that may be slow asks for it (quorum/flow/slow_leader.h).
 //
+// A majority sets the pace. So the leader is throttled only while no majority is caught up, or while somebody waits for a
+// replica that gains. Any other slow replica falls behind.
+//
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_FLOW_LAG_H_
 #define QUORATE_QUORUM_FLOW_LAG_H_
@@ -17,7 +20,6 @@
 
 #include "quorum/context/engine_context.h"
 #include "quorum/context/side_link.h"
-#include "quorum/flow/pay_down.h"
 #include "quorum/flow/window.h"
 #include "quorum/state/apply/catch_up.h"
 
@@ -41,9 +43,10 @@ class Lag {
   // The busy followers that haven't said so of any offset: they load, replay or hang.
   [[nodiscard]] std::vector<ReplicaKey> Loading() const;
 
-  // For a while, this node's lag is paid down like a voter's.
+  // A voter change or a move waits for this node, and for the voters that stay. Repeat the call while it does.
   void ExpectNewcomer(NodeId node);
-  [[nodiscard]] const PayDown& pay_down() const { return pay_down_; }
+  // The replica for which the leader is throttled; kNoNode if it isn't.
+  [[nodiscard]] NodeId awaited() const { return awaited_; }
 
   // How long this replica's own committed records have lately waited.
   [[nodiscard]] absl::Duration own_wait() const { return own_wait_; }
@@ -54,23 +57,30 @@ class Lag {
 
  private:
   struct Note {
-    Offset applied = kNoOffset;  // kNoOffset until the sender has the state
+    Offset applied = kNoOffset;  // kNoOffset until the sender is ready
     Offset reached = kNoOffset;  // as in CommitFeed
     double busy_share = 0;
     Instant at = {};
     absl::Duration lag_before = {};  // just before this note arrived
   };
-  struct Passage {
+  struct Milestone {
     Offset end;
     Instant at;
+  };
+  // Of a replica that somebody waits for.
+  struct Review {
+    Instant at;
+    int64_t gap = 0;  // in records
+    bool gains = true;
   };
 
   void MeasureWork(bool works);
   [[nodiscard]] double BusyShare(Instant now) const;
   void SendNoteIfDue(const CatchUp& catch_up);
   void SendNote(NodeId leader);
-  void NotePassage(Instant now);
+  void NoteMilestone(Instant now);
   void WatchFollowers(Instant now);
+  [[nodiscard]] std::optional<Review> ReviewOf(Instant now, const ReplicaKey& replica, const Note& note) const;
   [[nodiscard]] const Note* NoteOf(const ReplicaKey& replica) const;
   [[nodiscard]] absl::Duration LagAt(Instant now, Offset reached) const;
   [[nodiscard]] absl::Duration LagBy(Instant now, const Note& note) const;
@@ -85,19 +95,20 @@ class Lag {
   Offset measured_end_;
   RecentCost recent_cost_;
   absl::Duration own_wait_;
-  bool has_state_ = false;
+  bool is_ready_ = false;
   bool owes_last_note_ = false;
   Note sent_;
 
   // Of this epoch.
   Epoch epoch_;
-  std::vector<Passage> passages_;  // when the leader reached each end; the first one is too old to matter
+  std::vector<Milestone> milestones_;  // when the leader reached each end; the first one is too old to matter
   std::map<ReplicaKey, Note> received_;
   std::map<NodeId, Instant> newcomers_;  // until then
   std::vector<NodeId> to_ask_;
   Instant asked_at_;
   Instant watched_at_;
-  PayDown pay_down_;
+  std::map<ReplicaKey, Review> reviews_;
+  NodeId awaited_ = kNoNode;
 };
 
 }  // namespace quorate::quorum

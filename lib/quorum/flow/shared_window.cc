@@ -55,7 +55,7 @@ Instant SharedWindow::NoteHeld(Instant now) {
   return episode_.began;
 }
 
-void SharedWindow::PayDownFrom(Instant now) {
+void SharedWindow::EngageThrottle(Instant now) {
   pays_until_ns_.store((now + kPayDownLife).nanos(), std::memory_order_relaxed);
 }
 
@@ -65,7 +65,7 @@ void SharedWindow::NoteWork(Instant now, absl::Duration work, bool leads) {
   if (!PaysDown(now)) return;
   work /= apply_threads_;
   const MutexLock lock(mutex_);
-  for_all_.Charge(now, work, kPayingShare);
+  for_all_.Charge(now, work, kThrottledShare);
   if (leads) for_leaders_.Charge(now, work, kLeadersShareMin);
   rests_until_ns_.store(std::min(for_all_.until(), for_leaders_.until()).nanos(), std::memory_order_relaxed);
 }

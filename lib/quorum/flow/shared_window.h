@@ -17,7 +17,7 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "quorum/flow/pay_down.h"
+#include "quorum/flow/throttle.h"
 #include "quorum/flow/window.h"
 
 namespace quorate::quorum {
@@ -70,7 +70,7 @@ class SharedWindow {
 
   // A follower's threads serve all its groups, so one leader's rest wouldn't help it. While any leader pays down, all
   // therefore rest by the work of this host's threads.
-  void PayDownFrom(Instant now);
+  void EngageThrottle(Instant now);
   [[nodiscard]] bool PaysDown(Instant now) const;
   // One of the threads has just ended `work`, for a group that this host leads or follows.
   void NoteWork(Instant now, absl::Duration work, bool leads);
@@ -100,8 +100,8 @@ class SharedWindow {
   uint64_t first_number_ QUORATE_GUARDED_BY(mutex_) = 0;
   Workload open_ QUORATE_GUARDED_BY(mutex_);
   Episode episode_ QUORATE_GUARDED_BY(mutex_);
-  Rest for_all_ QUORATE_GUARDED_BY(mutex_);
-  Rest for_leaders_ QUORATE_GUARDED_BY(mutex_);
+  Throttle for_all_ QUORATE_GUARDED_BY(mutex_);
+  Throttle for_leaders_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::quorum
