@@ -201,6 +201,7 @@ void Host::Stop() {
     watcher_.Stop();
     completions_.Stop();
     checkup_.Stop();
+    budget_.StopProbing();
   });
 }
 

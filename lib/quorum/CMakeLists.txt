@@ -9,7 +9,7 @@ quorate_room(quorum
     admin/versions/host_version.cc admin/versions/voter_programs.cc
     context/disk_room.cc context/engine_context.cc context/host_intake.cc context/host_turns.cc
     context/inline_executor.cc context/level_gate.cc context/peer_links.cc context/side_link.cc context/tenancy.cc
-    flow/admission.cc flow/lag.cc flow/shared_window.cc flow/slow_leader.cc flow/window.cc
+    flow/lag.cc flow/shared_window.cc flow/slow_leader.cc flow/write_window.cc
     log/damaged_log.cc log/directory_watch.cc log/disk_watch.cc log/log_driver.cc log/repair_link.cc
     state/database_note.cc state/database_settings.cc state/refusals.cc state/session_table.cc state/state_context.cc
     state/state_versions.cc
@@ -21,8 +21,8 @@ quorate_room(quorum
     state/repair/log_healer.cc state/repair/scrubber.cc state/repair/start_repair.cc
     state/snapshots/checkpoint_layout.cc state/snapshots/checkpoint_store.cc state/snapshots/checkpoint_stream.cc
     state/snapshots/incoming_checkpoint.cc state/snapshots/snapshot_receiver.cc
-    writes/calls.cc writes/coming_voters.cc writes/early_calls.cc writes/group_validator.cc writes/leader_calls.cc
-    writes/pending_reads.cc writes/record_timer.cc writes/voter_clocks.cc writes/write_inbox.cc writes/write_path.cc
+    writes/admission.cc writes/calls.cc writes/coming_voters.cc writes/early_calls.cc writes/group_validator.cc
+    writes/leader_calls.cc writes/pending_reads.cc writes/record_timer.cc writes/voter_clocks.cc writes/write_inbox.cc writes/write_path.cc
     writes/trials.cc writes/write_session.cc writes/writes.cc
   COLD_SOURCES
     admin/comparison/routine_comparisons.cc

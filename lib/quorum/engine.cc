@@ -283,6 +283,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
 // ---- Calls from any thread ----
 
 void Engine::Propose(Proposal proposal, ProposalDone done) {
+  if (!calls_.BeginProposal(proposal, done)) return;
   context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
     const bool may_reach_core = proposal.host_version > 0;
     calls_.Propose(std::move(proposal), std::move(done));
@@ -291,7 +292,7 @@ void Engine::Propose(Proposal proposal, ProposalDone done) {
 }
 
 void Engine::Write(CalledWrite&& write) {
-  if (!write_path_.inbox().Put(std::move(write))) return;
+  if (!write_path_.Put(std::move(write))) return;
   context_.strand.Enter([this] {
     write_path_.TakeWrites();
     SkipFlushIfOnlyQueued();
@@ -468,7 +469,7 @@ void Engine::Flush() {
     calls_.ExpireCalls();
     feed_.FeedSink(/*is_awaited=*/write_path_.has_writes() || !calls_.reads().NextDeadline().is_infinite());
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
-    calls_.admission().AfterEvents(feed_.reached(), lag_.awaited(), lag_.recent_cost());
+    calls_.admission().AfterEvents(feed_.reached(), lag_.awaited());
     UpdateLeadership();
     catch_up_.AfterEvents();
     lag_.AfterEvents(catch_up_);

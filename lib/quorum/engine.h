@@ -84,6 +84,7 @@ class Engine final {
   // ---- Calls [any]. Callbacks run on the strand unless the sink completes them elsewhere. ---------------
   void RunOnStrand(Task task) { context_.strand.Run(std::move(task)); }
   void RunOnStrandAndWait(absl::AnyInvocable<void()> task) { context_.strand.RunAndWait(std::move(task)); }
+  // Beyond the limits of open proposals, `done` runs at once, on the caller's thread.
   void Propose(Proposal proposal, ProposalDone done);
   // The write ends at the taker of EnableMemberCalls.
   void Write(CalledWrite&& write);
@@ -178,7 +179,6 @@ class Engine final {
   void Applied(Offset end) { feed_.Applied(end); }
   void Progressed() { feed_.Progressed(); }
   void Reached(Offset end) { feed_.Reached(end); }
-  void NoteSkipped(Offset end, int64_t records) { calls_.admission().NoteSkipped(end, records); }
   void Loaded(LogPosition position) { feed_.Loaded(position); }
   [[nodiscard]] Offset applied_end() const { return feed_.applied_end(); }
   [[nodiscard]] Offset high_watermark() const;

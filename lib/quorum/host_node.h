@@ -141,9 +141,6 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void Progressed() override;
   void BetweenCalls(Offset end, bool is_inside_batch) override;
   void Worked(Instant began, Instant ended) override;
-  void SkipsRecords(Offset end, int64_t records) override {
-    engine_->RunOnStrand([this, end, records] { engine_->NoteSkipped(end, records); });
-  }
   void ReachedMark(uint64_t token, Offset end) override;
   void WantSnapshot() override;
   void VersionsChanged(VersionsReport report) override;

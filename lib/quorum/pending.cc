@@ -11,7 +11,7 @@
 namespace quorate::quorum {
 namespace {
 
-std::pair<Instant, uint64_t> KeyOfHeld(const ProposalWaiter& waiter) { return {waiter.refuse_at, waiter.sequence}; }
+std::pair<Instant, uint64_t> KeyOfHeld(const ProposalWaiter& waiter) { return {waiter.deadline, waiter.sequence}; }
 
 }  // namespace
 
@@ -37,11 +37,11 @@ absl::Status PendingProposals::Add(ProposalWaiterPtr waiter, size_t bytes_max) {
   promises_ = promises_ || waiter->offset_promised;
   // Most callers wait equally long, so that the newest deadline is the last.
   by_deadline_.emplace_hint(by_deadline_.end(), std::make_pair(waiter->deadline, waiter->sequence), waiter);
-  queued_.push_back(std::move(waiter));
+  waiter->skips_queue && !promises_ ? queued_.push_front(std::move(waiter)) : queued_.push_back(std::move(waiter));
   return absl::OkStatus();
 }
 
-std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max, size_t records_max, Fits fits) {
+std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max, size_t records_max, Choose choose) {
   records_max = std::min<size_t>(records_max, limits::kBatchRecordsMax);
   std::vector<ProposalWaiterPtr> taken;
   if (queued_bytes_ <= bytes_max) taken.reserve(std::min(queued_.size(), records_max));
@@ -49,15 +49,10 @@ std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max, si
   size_t records = 0;
   bool in_session = false;
   while (!queued_.empty()) {
-    const ProposalWaiter& next = *queued_.front();
-    if (next.left) {
-      queued_.pop_front();
-      continue;
-    }
-    if (!taken.empty() && (bytes + next.bytes > bytes_max || records + next.record_count > records_max ||
-                           !fits(next, records + next.record_count, bytes + next.bytes))) {
-      break;
-    }
+    const ProposalWaiter* const chosen = choose(records, bytes);
+    if (chosen == nullptr) break;
+    const ProposalWaiter& next = *chosen;
+    if (!taken.empty() && (bytes + next.bytes > bytes_max || records + next.record_count > records_max)) break;
     // All records of a batch get a prefix if one of them has one.
     in_session = in_session || next.in_session;
     const size_t prefixed = bytes + next.bytes + (records + next.record_count) * kSessionPrefixBytes;
@@ -66,32 +61,45 @@ std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max, si
     records += next.record_count;
     queued_bytes_ -= next.bytes;
     queued_records_ -= static_cast<int64_t>(next.record_count);
-    if (has_held()) held_.erase(KeyOfHeld(next));
-    taken.push_back(std::move(queued_.front()));
-    queued_.pop_front();
+    taken.push_back(chosen == &first_queued() ? TakeFirst() : TakeOvertaker());
   }
   return taken;
 }
 
-void PendingProposals::HoldQueued(absl::FunctionRef<Instant(const ProposalWaiter&)> refuse_at) {
+ProposalWaiterPtr PendingProposals::TakeFirst() {
+  ProposalWaiterPtr first = std::move(queued_.front());
+  queued_.pop_front();
+  while (!queued_.empty() && queued_.front()->left) queued_.pop_front();
+  if (has_held()) held_.erase(KeyOfHeld(*first));
+  overtaking_credit_ = std::min<int64_t>(overtaking_credit_, 0) + static_cast<int64_t>(first->record_count);
+  return first;
+}
+
+// An empty waiter keeps its place, as in LeaveQueue.
+ProposalWaiterPtr PendingProposals::TakeOvertaker() {
+  ProposalWaiterPtr& place = *held_.extract(held_.begin()).mapped();
+  ProposalWaiterPtr taken = std::exchange(place, std::make_shared<ProposalWaiter>());
+  place->left = true;
+  overtaking_credit_ -= static_cast<int64_t>(taken->record_count);
+  return taken;
+}
+
+void PendingProposals::HoldQueued() {
   for (auto at = queued_.rbegin(); at != queued_.rend() && (*at)->sequence > held_through_; ++at) {
-    (*at)->refuse_at = refuse_at(**at);
-    if (!(*at)->left) held_.emplace(KeyOfHeld(**at), *at);
+    if (!(*at)->left) held_.emplace(KeyOfHeld(**at), &*at);
   }
   held_through_ = last_sequence_;
 }
 
-Instant PendingProposals::NextRefusal() const {
-  return held_.empty() ? Instant::Infinite() : held_.begin()->first.first;
+const ProposalWaiter* PendingProposals::overtaker() const {
+  const bool may_overtake = has_held() && overtaking_credit_ > 0 && !first_queued().skips_queue;
+  return may_overtake && most_urgent().in_session ? &most_urgent() : nullptr;
 }
 
-void PendingProposals::RefuseHeld(Instant now, size_t most, const absl::Status& why) {
-  for (; most > 0 && has_held() && NextRefusal() <= now; --most) {
-    const ProposalWaiterPtr waiter = held_.begin()->second;
-    by_deadline_.erase({waiter->deadline, waiter->sequence});
-    LeaveQueue(*waiter);
-    waiter->Complete(why);
-  }
+void PendingProposals::Refuse(const ProposalWaiter& queued, const absl::Status& why) {
+  const ProposalWaiterPtr waiter = std::move(by_deadline_.extract({queued.deadline, queued.sequence}).mapped());
+  LeaveQueue(*waiter);
+  waiter->Complete(why);
 }
 
 void PendingProposals::SetTried(std::vector<ProposalWaiterPtr> taken) {

@@ -30,6 +30,9 @@ namespace quorate::quorum {
 
 using ProposalDone = absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&>;
 
+// Calls end in portions of this size, so that the engine can handle other events in between.
+inline constexpr size_t kEndsPerTurn = 256;
+
 struct ProposalWaiter {
   std::vector<std::string> records;  // emptied when they were appended
   // A session's records, with their prefixes. `records` then has only the buffer in which they lie.
@@ -38,14 +41,14 @@ struct ProposalWaiter {
   size_t bytes = 0;  // of the records
   Instant proposed_at;
   Instant deadline;
-  Instant refuse_at;               // if it is still held then
   uint64_t sequence = 0;           // tells waiters with the same deadline apart
   Offset base_offset = kNoOffset;  // promised while queued, real once appended
   bool offset_promised = false;
   Epoch epoch;
   bool in_session = false;  // its records have their prefixes (session_table.h)
   bool opens_session = false;
-  ProposalId id;  // if it is in a session
+  bool skips_queue = false;  // it is the quorum's own, or a timer's
+  ProposalId id;             // if it is in a session
   bool frees_space = false;
   bool is_tried = false;  // see PendingProposals::tried
   int32_t host_version = 0;
@@ -78,25 +81,23 @@ class PendingProposals {
   [[nodiscard]] size_t queued_bytes() const { return queued_bytes_; }
   [[nodiscard]] int64_t queued_records() const { return queued_records_; }
 
-  // Whether a proposal may end a batch of so many records and bytes.
-  using Fits = absl::FunctionRef<bool(const ProposalWaiter&, size_t records, size_t bytes)>;
-  // Takes queued proposals from the front, at least one, as many as fit into the limits and one batch.
-  std::vector<ProposalWaiterPtr> TakeQueued(size_t bytes_max, size_t records_max, Fits fits);
+  // Returns the proposal that follows so many records and bytes of a batch: first_queued(), overtaker(), or null.
+  using Choose = absl::FunctionRef<const ProposalWaiter*(size_t records, size_t bytes)>;
+  // Takes the chosen proposals, at least one, as many as fit into the limits and one batch.
+  std::vector<ProposalWaiterPtr> TakeQueued(size_t bytes_max, size_t records_max, Choose choose);
   std::vector<ProposalWaiterPtr> TakeQueued(size_t bytes_max) {
-    return TakeQueued(bytes_max, SIZE_MAX, [](const ProposalWaiter&, size_t, size_t) { return true; });
+    return TakeQueued(bytes_max, SIZE_MAX, [this](size_t, size_t) { return &first_queued(); });
   }
-  // For admission.h, which says when each is to be refused.
-  void HoldQueued(absl::FunctionRef<Instant(const ProposalWaiter&)> refuse_at);
-  // The next HoldQueued asks for each time again.
-  void ReleaseHeld() {
-    held_.clear();
-    held_through_ = 0;
-  }
-  [[nodiscard]] bool has_held() const { return !held_.empty(); }
   [[nodiscard]] const ProposalWaiter& first_queued() const { return *queued_.front(); }
-  [[nodiscard]] Instant NextRefusal() const;
-  // Fails at most `most` of those that are due.
-  void RefuseHeld(Instant now, size_t most, const absl::Status& why);
+  // Notes that the queued proposals wait for admission (writes/admission.h).
+  void HoldQueued();
+  [[nodiscard]] bool has_held() const { return !held_.empty(); }
+  // The held proposal with the earliest deadline.
+  [[nodiscard]] const ProposalWaiter& most_urgent() const { return **held_.begin()->second; }
+  // That one if it may go before the first, or else null. Half of the records go by deadline and half by arrival, so
+  // neither patient nor hasty callers starve the others. Only a session's proposals overtake, which promise no order.
+  [[nodiscard]] const ProposalWaiter* overtaker() const;
+  void Refuse(const ProposalWaiter& queued, const absl::Status& why);
   // Taken proposals wait here during their trial (writes/trials.h). One whose deadline passes stays, as having `left`.
   [[nodiscard]] const std::vector<ProposalWaiterPtr>& tried() const { return tried_; }
   void SetTried(std::vector<ProposalWaiterPtr> taken);
@@ -136,6 +137,8 @@ class PendingProposals {
     absl::Status why;
   };
   void Untrack(const ProposalWaiter& waiter);
+  ProposalWaiterPtr TakeFirst();
+  ProposalWaiterPtr TakeOvertaker();
   void LeaveQueue(ProposalWaiter& waiter);
 
   std::deque<ProposalWaiterPtr> queued_;  // the first one hasn't `left`
@@ -147,7 +150,8 @@ class PendingProposals {
   uint64_t failed_through_ = 0;          // sequences up to here failed, or were committed
   bool promises_ = false;                // places in the log were promised
   std::map<std::pair<Instant, uint64_t>, ProposalWaiterPtr> by_deadline_;  // those not yet completed
-  std::map<std::pair<Instant, uint64_t>, ProposalWaiterPtr> held_;         // of queued_
+  std::map<std::pair<Instant, uint64_t>, ProposalWaiterPtr*> held_;        // their places in queued_, by deadline
+  int64_t overtaking_credit_ = 0;                                          // in records
   uint64_t held_through_ = 0;                                              // a sequence
   uint64_t last_sequence_ = 0;
   size_t queued_bytes_ = 0;

@@ -11,5 +11,5 @@ quorate_test(quorum
           guards_test.cc lost_voters_test.cc sessions_test.cc repair_test.cc applying_test.cc write_session_test.cc
           database_test.cc disk_state_machine_cast_test.cc overload_test.cc bound_writes_test.cc
           scheduled_records_test.cc busy_writes_test.cc
-          deferred_answers_test.cc reader_pool_test.cc refusals_test.cc routine_comparisons_test.cc
+          deferred_answers_test.cc reader_pool_test.cc refusals_test.cc routine_comparisons_test.cc write_window_test.cc
   DEPENDS quorate::quorum quorate::testing)

@@ -5,7 +5,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "quorum/flow/shared_window.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/session_support.h"
 #include "quorum/snapshot_support.h"
@@ -164,36 +163,6 @@ TEST_CASE("M-73: behind a slow record, proposals wait outside the log until thei
   CHECK(refused == (ends_in_time ? 0 : 450 - 32));
   CHECK(node.engine().high_watermark() - start == 450 - refused);
   if (ends_in_time) CHECK(succeeded == 450);
-}
-
-TEST_CASE("M-73: the window opens within a few rounds on a long link, or for a slow commit", "[quorum][applying]") {
-  const absl::Duration round = absl::Milliseconds(GENERATE(100, 1000));
-  const bool is_link = GENERATE(false, true);
-  Window window(1);
-  Instant now;
-  for (int i = 0; i < 9; ++i) {
-    const Workload limit = window.Limit();
-    const int64_t records = i == 0 ? 1 : std::min({limit.records, limit.bytes / 1000, int64_t{1000}});
-    Window::Trip trip = window.Append(now, {records, 1000 * records});
-    const Instant committed = is_link ? now + round : now;
-    window.Commit(committed, {committed}, trip);
-    now = now + round;
-    window.Finish({now}, trip);
-    if (i >= (is_link ? 4 : 8)) CHECK(records == 1000);
-  }
-}
-
-TEST_CASE("M-175: the batches of stuck groups leave a host's window to the others", "[quorum][applying]") {
-  SharedWindow window(/*apply_threads=*/1, [] {});
-  const Instant start;
-  SharedWindow::Ticket stuck = window.Append(start, {1000, 1000});
-  CHECK_FALSE(window.Measure(start).room().is_positive());
-  const Instant later = start + absl::Milliseconds(300);
-  CHECK(window.Measure(later).room().is_positive());
-  window.Append(later, {1, 1});
-  window.Commit({later}, stuck);
-  window.Finish({later}, stuck);
-  CHECK(window.Measure(later).open.records == 1);
 }
 
 TEST_CASE("No snapshot is captured before the log of the start is replayed", "[quorum][applying]") {

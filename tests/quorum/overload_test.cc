@@ -10,6 +10,7 @@
 
 #include "absl/strings/match.h"
 #include "quorate/status.h"
+#include "quorum/flow/write_window.h"
 #include "quorum/quorum_cluster.h"
 #include "support/catch.h"
 #include "support/timed_apply.h"
@@ -181,7 +182,9 @@ TEST_CASE("M-73: refusals don't wait for a call of Apply beyond the deadline", "
                    });
   }
   trio.RunFor(absl::Seconds(10));
-  CHECK(trio.others.succeeded == 150);
+  // No timeout buys more than the 2 s for which a proposal is held, and one window.
+  CHECK(trio.others.succeeded >= 50);
+  CHECK(trio.others.refused == 150 - trio.others.succeeded);
   CHECK(trio.writes.refused == 20);
   CHECK(late == 0);
 }
@@ -318,7 +321,7 @@ TEST_CASE("M-73: repetitions, which cost nothing, don't widen the window", "[quo
   REQUIRE(trio.writes.succeeded == 60);
   propose(30, 250);
   trio.RunFor(absl::Seconds(6));
-  CHECK(trio.writes.succeeded >= 60 + 125 / 2);
+  CHECK(trio.writes.succeeded >= 60 + kHoldMax / absl::Milliseconds(40));
   CHECK(trio.writes.unknown == 0);
 }
 

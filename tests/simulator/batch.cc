@@ -113,7 +113,8 @@ class Batch {
     }
     // A run of a supervised quorum has no plan to shrink. The report lists its failure.
     if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow ||
-        arguments_.load || arguments_.workloads || arguments_.writers || arguments_.coordination || arguments_.restores || arguments_.full)
+        arguments_.load || arguments_.workloads || arguments_.writers || arguments_.coordination ||
+        arguments_.restores || arguments_.full)
       return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));

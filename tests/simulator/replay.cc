@@ -10,15 +10,16 @@
 namespace quorate::testing::simulator {
 
 std::string ReplayCommand(const Arguments& arguments, uint64_t seed) {
-  return absl::StrCat(
-      "quorate-sim --seeds ", seed, "..", seed, arguments.rot ? " --rot" : "",
-      arguments.mutant.empty() ? "" : absl::StrCat(" --mutant ", arguments.mutant), arguments.canary ? " --canary" : "",
-      arguments.lasting ? " --lasting" : "", arguments.sessions ? " --sessions" : "",
-      arguments.disasters ? " --disasters" : "", arguments.static_voters ? " --static" : "",
-      arguments.database ? " --database" : "", arguments.members ? " --members" : "",
-      arguments.far_links ? " --far" : "", arguments.slow ? " --slow" : "", arguments.load ? " --load" : "", arguments.workloads ? " --workloads" : "",
-      arguments.restores ? " --restores" : "", arguments.full ? " --full" : "", arguments.writers ? " --writers" : "",
-      arguments.coordination ? " --coordination" : "", " --trace");
+  return absl::StrCat("quorate-sim --seeds ", seed, "..", seed, arguments.rot ? " --rot" : "",
+                      arguments.mutant.empty() ? "" : absl::StrCat(" --mutant ", arguments.mutant),
+                      arguments.canary ? " --canary" : "", arguments.lasting ? " --lasting" : "",
+                      arguments.sessions ? " --sessions" : "", arguments.disasters ? " --disasters" : "",
+                      arguments.static_voters ? " --static" : "", arguments.database ? " --database" : "",
+                      arguments.members ? " --members" : "", arguments.far_links ? " --far" : "",
+                      arguments.slow ? " --slow" : "", arguments.load ? " --load" : "",
+                      arguments.workloads ? " --workloads" : "", arguments.restores ? " --restores" : "",
+                      arguments.full ? " --full" : "", arguments.writers ? " --writers" : "",
+                      arguments.coordination ? " --coordination" : "", " --trace");
 }
 
 void PrintFailure(const SimulationPlan& plan, const RunResult& failed, const Arguments& arguments,

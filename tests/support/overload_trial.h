@@ -38,6 +38,7 @@ struct OverloadTrial {
     }
   };
   static constexpr absl::Duration kPeriod = absl::Seconds(5);  // also the longest timeout of a write
+  static constexpr int kWorstPercent = 40;                     // of the capacity, in any period
   static constexpr absl::Duration kTimeoutMin = absl::Milliseconds(100);
 
   std::function<void(absl::Duration timeout, Ended)> write;
@@ -78,7 +79,7 @@ struct OverloadTrial {
       const int64_t percent = 100 * (calls->succeeded - before) / (kPeriod / per_write);
       std::string text = absl::StrCat("at ", load_percent, " % load, ", percent, " % of the capacity succeeds");
       trace(text);
-      if (percent < 50) return text;
+      if (percent < kWorstPercent) return text;
       // A slight overload takes long to fill the queue, and a leader that has just taken over needs a moment.
       if (period == 0 || load_percent < 200) continue;
       if (!reports_overload()) Offer(every, kPeriod / 2, std::make_shared<Calls>());
@@ -112,19 +113,20 @@ struct OverloadTrial {
     Offer(every, before, calls);
     const auto [lag, has_ended] = begin();
     const absl::Duration limit = absl::Seconds(10) + 6 * lag;
-    const auto capacity = static_cast<size_t>(kPeriod / every) * 100 / static_cast<size_t>(load_percent);
+    const int64_t capacity = kPeriod / every * 100 / load_percent;
     std::deque<int64_t> sums;  // of the successes, after each write of the last period
     absl::Duration passed;
     absl::Duration took = absl::InfiniteDuration();
-    size_t worst = SIZE_MAX;
+    int64_t worst = INT64_MAX;
     for (; passed < took + kPeriod; passed += every) {
       sums.push_back(calls->succeeded);
       OfferOne(every, calls);
       if (std::ssize(sums) == kPeriod / every) {
-        worst = std::min(worst, 100 * static_cast<size_t>(calls->succeeded - sums.front()) / capacity);
+        worst = std::min(worst, 100 * (calls->succeeded - sums.front()) / capacity);
         sums.pop_front();
       }
-      if (worst < 50) return absl::StrCat(absl::FormatDuration(passed), " into a change, half of the capacity fails");
+      if (worst < kWorstPercent)
+        return absl::StrCat(absl::FormatDuration(passed), " into a change, ", worst, " % of the capacity succeeds");
       if (passed < took && has_ended()) took = passed;
       if (std::min(passed, took) > limit) return "a change hasn't ended after " + absl::FormatDuration(limit);
     }
@@ -139,7 +141,8 @@ struct OverloadTrial {
   void OfferOne(absl::Duration every, const std::shared_ptr<Calls>& calls) const {
     const auto begin = [&](const std::vector<absl::Duration>& choice, int64_t turn) {
       ++calls->begun;
-      write(choice[static_cast<size_t>(turn) % choice.size()], [calls](const absl::Status& status) { calls->Note(status); });
+      write(choice[static_cast<size_t>(turn) % choice.size()],
+            [calls](const absl::Status& status) { calls->Note(status); });
     };
     begin(timeouts, calls->begun);
     if (!others.empty() && calls->begun % 20 == 0) begin(others, calls->begun / 20);

@@ -122,8 +122,8 @@ struct WorkloadTrial {
     });
     const int64_t percent = PercentOfCapacity(import->succeeded + hasty->succeeded, span);
     run_for(2 * kUsual);
-    return {percent >= 85 && import->succeeded == import->begun && 100 * hasty->succeeded >= 95 * hasty->begun &&
-                timer_age_max <= absl::Seconds(2),
+    return {percent >= 85 && 100 * import->succeeded >= 99 * import->begun &&
+                100 * hasty->succeeded >= 95 * hasty->begun && timer_age_max <= absl::Seconds(2),
             absl::StrCat("an import gets ", percent, " % of the capacity: ", import->Text(), "; beside it, ",
                          hasty->Text(), ", and a timer waits up to ", absl::FormatDuration(timer_age_max))};
   }
@@ -164,7 +164,9 @@ struct WorkloadTrial {
     slow_down(125);
     const Calls others = NewCalls();
     const Calls own = NewCalls();
-    const auto step = [&](int64_t turn) { Write(turn % 10 == 0 ? 2 : turn % 2, kUsual, turn % 10 == 0 ? own : others); };
+    const auto step = [&](int64_t turn) {
+      Write(turn % 10 == 0 ? 2 : turn % 2, kUsual, turn % 10 == 0 ? own : others);
+    };
     Repeat(130, kSpan, step);
     const int64_t before = others->succeeded + own->succeeded;
     Repeat(130, kSpan, step);

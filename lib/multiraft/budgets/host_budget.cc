@@ -40,10 +40,7 @@ HostBudget::HostBudget(const Parts& parts)
                  {[this] { return std::max<uint64_t>(CopiesAtOnce(Work::kSnapshot), 1); }, nullptr, kTurnPatience}),
       checkpoints_(&work_, {[this] { return CopiesAtOnce(Work::kCheckpoint); }, nullptr, kCheckpointPatience}),
       downloads_(&work_, {[this] { return is_full() ? 0 : CopiesAtOnce(Work::kDownload); }}),
-      appends_(
-          &work_,
-          {[this] { return window_.Measure(options_.storage.clock->Now()).room().is_positive() ? kAppendsAtOnce : 0; },
-           nullptr, kBudgetTick}),
+      appends_(&work_, {[this] { return HasRoomInWindow() ? kAppendsAtOnce : 0; }, nullptr, kBudgetTick}),
       scrubs_(&work_, {[] { return uint64_t{1}; }, nullptr, kScrubPatience}),
       // Each takes a reader thread on all hosts of its group, and those are there for queries.
       comparisons_(&work_, {[] { return uint64_t{1}; }, nullptr, kComparisonPatience}),
@@ -77,6 +74,7 @@ void HostBudget::Describe(HostDescription* out) const {
 void HostBudget::Tick() {
   work_.PostAt(options_.storage.clock->Now() + kBudgetTick, [this] { Tick(); });
   for (Turns* turns : AllTurns()) turns->Tick(kBudgetTick);
+  window_.Tick();
   PassIdleCheckpoints();
   shortener_.Tick(kBudgetTick);
   disk_.MeasureSoon();
@@ -110,6 +108,15 @@ void HostBudget::Check() {
 // ---- For the groups ----
 
 void HostBudget::Await(Work work, quorum::ShareTaker take) { TurnsOf(work).Await(std::move(take)); }
+
+// No event says that the throttle's pause has ended.
+bool HostBudget::HasRoomInWindow() {
+  const Instant now = options_.storage.clock->Now();
+  const quorum::SharedWindow::State window = window_.Read(now);
+  if (now >= window.throttled_until) return window.room.is_positive();
+  if (offer_appends_at_ <= now) work_.PostAt(offer_appends_at_ = window.throttled_until, [this] { appends_.Offer(); });
+  return false;
+}
 
 bool HostBudget::MayLog() {
   if (parts_.log->sizes().logged >= check_at_) CheckSoon();

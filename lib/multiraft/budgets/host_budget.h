@@ -46,6 +46,8 @@ class HostBudget final : public quorum::HostResources {
   void StopTurns();
   // Waits for a running measurement.
   void Stop() { measuring_.Stop(); }
+  // Waits for an apply thread.
+  void StopProbing() { probing_.Stop(); }
 
   void Await(quorum::Work work, quorum::ShareTaker take);
   [[nodiscard]] bool is_full() const { return disk_.is_full(); }
@@ -72,6 +74,7 @@ class HostBudget final : public quorum::HostResources {
   Turns& TurnsOf(quorum::Work work) { return *by_work_[static_cast<size_t>(work)]; }
   std::array<Turns*, 9> AllTurns();
   [[nodiscard]] uint64_t CopiesAtOnce(quorum::Work work) const;
+  bool HasRoomInWindow();
   void Tick();
   void PassIdleCheckpoints();
   void CheckSoon();
@@ -84,7 +87,8 @@ class HostBudget final : public quorum::HostResources {
   HostDisk disk_;
   LogCleaner cleaner_;
   LogShortener shortener_;
-  quorum::SharedWindow window_{options_.apply_threads, [this] { appends_.Offer(); }};
+  StoppableExecutor probing_{options_.storage.executors, "quorate-watch"};
+  quorum::SharedWindow window_{options_.storage.clock, &probing_, options_.apply_threads, [this] { appends_.Offer(); }};
   quorum::ReaderPool readers_{options_.storage.executors, quorum::kReadersOfHostMax};
 
   Turns records_;
@@ -101,6 +105,7 @@ class HostBudget final : public quorum::HostResources {
       &downloads_, &appends_, &scrubs_,  &comparisons_, &awaited_comparisons_};
 
   uint64_t free_before_checkpoint_ = 0;  // when the checkpoints last moved; `work_` has it
+  Instant offer_appends_at_;             // `work_` has it
   std::atomic<bool> is_check_due_{false};
   std::atomic<uint64_t> check_at_{0};  // a value of SharedLog::Sizes::logged
   std::atomic<bool> has_diskless_peers_{false};

@@ -53,8 +53,7 @@ void Lag::AfterEvents(const CatchUp& catch_up) {
 
 void Lag::MeasureWork(bool works) {
   const Instant now = context_.Now();
-  const int64_t records = feed_.reached() - std::exchange(measured_end_, feed_.reached());
-  if (is_working_ && records > 0) recent_cost_.Note(share_at_, now, records);
+  measured_end_ = feed_.reached();
   busy_share_ = BusyShare(now);
   share_at_ = now;
   is_working_ = works;
@@ -191,6 +190,8 @@ void Lag::WatchFollowers(Instant now) {
     } else if (votes && note != nullptr) {
       slow_voter = replica.key.id;
     }
+    // A host's quiet groups get ready long before its backlog is gone, so the wait outlasts that moment.
+    if (votes && note != nullptr && note->applied == kNoOffset) ExpectNewcomer(replica.key.id);
     if (note == nullptr || (!votes && !newcomers_.contains(replica.key.id))) continue;
     if (const std::optional<Review> review = ReviewOf(now, replica.key, *note)) {
       reviews.emplace(replica.key, *review);
@@ -208,7 +209,7 @@ void Lag::WatchFollowers(Instant now) {
 std::optional<Lag::Review> Lag::ReviewOf(Instant now, const ReplicaKey& replica, const Note& note) const {
   const auto found = reviews_.find(replica);
   const Review* const last = found == reviews_.end() ? nullptr : &found->second;
-  const bool is_wanted = note.applied == kNoOffset || !newcomers_.empty() || (last != nullptr && last->gains);
+  const bool is_wanted = !newcomers_.empty() || (last != nullptr && last->gains);
   if (!is_wanted || LagBy(now, note) <= (last != nullptr ? raft::kBusyLag : raft::kSlowLag)) return std::nullopt;
   const int64_t gap = feed_.reached() - note.reached;
   // A replica that loads a snapshot, or hangs, hasn't shown its speed yet.

@@ -7,8 +7,8 @@
 // A note also has the sender's *busy share*: the part of the last second in which it had records to apply. A leader
 // that may be slow asks for it (quorum/flow/slow_leader.h).
 //
-// A majority sets the pace. So the leader is throttled only while no majority is caught up, or while somebody waits for a
-// replica that gains. Any other slow replica falls behind.
+// A majority sets the pace. So the leader is throttled only while no majority is caught up, or while somebody waits for
+// a replica that gains. Any other slow replica falls behind.
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_FLOW_LAG_H_
@@ -20,7 +20,6 @@
 
 #include "quorum/context/engine_context.h"
 #include "quorum/context/side_link.h"
-#include "quorum/flow/window.h"
 #include "quorum/state/apply/catch_up.h"
 
 namespace quorate::quorum {
@@ -50,7 +49,6 @@ class Lag {
 
   // How long this replica's own committed records have lately waited.
   [[nodiscard]] absl::Duration own_wait() const { return own_wait_; }
-  [[nodiscard]] const RecentCost& recent_cost() const { return recent_cost_; }
   [[nodiscard]] bool IsSaturated() const;
   // Asks the voter, and returns its last answer if that is recent.
   std::optional<bool> HasSpareTime(const ReplicaKey& voter);
@@ -93,7 +91,6 @@ class Lag {
   double busy_share_ = 0;
   Instant share_at_;
   Offset measured_end_;
-  RecentCost recent_cost_;
   absl::Duration own_wait_;
   bool is_ready_ = false;
   bool owes_last_note_ = false;
@@ -103,7 +100,7 @@ class Lag {
   Epoch epoch_;
   std::vector<Milestone> milestones_;  // when the leader reached each end; the first one is too old to matter
   std::map<ReplicaKey, Note> received_;
-  std::map<NodeId, Instant> newcomers_;  // until then
+  std::map<NodeId, Instant> newcomers_;  // until then; also the voters that aren't ready
   std::vector<NodeId> to_ask_;
   Instant asked_at_;
   Instant watched_at_;

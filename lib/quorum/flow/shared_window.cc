@@ -3,81 +3,84 @@
 #include <algorithm>
 
 namespace quorate::quorum {
-namespace {
 
-constexpr double kWriteOffSecondsMin = 0.25;
-constexpr double kWriteOffFactor = 4;
-constexpr absl::Duration kPayDownLife = absl::Seconds(1);
-// The hosts stop resting together, each with a pace from while the others rested. Whole windows would renew the lag.
-constexpr absl::Duration kShortAfterPayDown = absl::Seconds(4);
-// The other hosts' leaders may keep the threads busy, and must not starve this one's.
-constexpr double kLeadersShareMin = 0.2;
-
-}  // namespace
-
-SharedWindow::Ticket SharedWindow::Append(Instant now, Workload batch) {
+// All hosts apply each record, so their windows meet the same wait and shrink by the same factor. The added record for
+// each thread lets a host with a small window regain its share.
+SharedWindow::State SharedWindow::Read(Instant now) {
   const MutexLock lock(mutex_);
-  WriteOff(now);
-  open_ = open_ + batch;
+  if (open_.records == 0) {
+    records_.RestartIfIdle(now);
+    bytes_.RestartIfIdle(now);
+  }
+  const WriteLoad limit{records_.limit() + apply_threads_, bytes_.limit()};
+  return {.room = limit - open_,
+          .records_per_turn = limit.records / apply_threads_,
+          .is_half_empty = (limit - open_ - open_).is_positive(),
+          .seconds_needed = open_.records == 0 ? 0 : records_.SecondsNeeded(open_.records + 1),
+          .throttled_until = std::min(for_all_.until(), for_leaders_.until())};
+}
+
+SharedWindow::Ticket SharedWindow::OnAppend(Instant now, WriteLoad batch) {
+  const MutexLock lock(mutex_);
+  const WriteLoad before = std::exchange(open_, open_ + batch);
   counted_.push_back({now, batch});
-  return {first_number_ + counted_.size() - 1, window_.Append(now, batch)};
+  return {first_number_ + counted_.size() - 1, records_.OnAppend(now, before.records, batch.records),
+          bytes_.OnAppend(now, before.bytes, batch.bytes)};
 }
 
-void SharedWindow::Commit(Window::Step step, Ticket& ticket) {
-  const MutexLock lock(mutex_);
-  window_.Commit(step.at, step, ticket.trip);
-}
-
-void SharedWindow::Finish(Window::Step step, Ticket& ticket) {
+// A probe wakes a thread, so a batch gets one only if that could raise the limit.
+void SharedWindow::OnCommit(Instant now, const Ticket& ticket) {
   {
     const MutexLock lock(mutex_);
-    window_.Finish(step, ticket.trip);
-    if (ticket.number >= first_number_)
-      open_ = open_ - std::exchange(counted_[ticket.number - first_number_].batch, {});
+    bytes_.OnFinish(now, ticket.bytes, now.nanos() - ticket.bytes.at.nanos());
+    if (2 * ticket.records.ahead <= records_.limit()) return;
+  }
+  Probe(ticket.records, now);
+}
+
+void SharedWindow::OnFinish(const Ticket& ticket) {
+  {
+    const MutexLock lock(mutex_);
+    if (ticket.number < first_number_) return;
+    open_ = open_ - std::exchange(counted_[ticket.number - first_number_].batch, {});
+    for (; !counted_.empty() && counted_.front().batch.records == 0; ++first_number_) counted_.pop_front();
   }
   on_room_();
 }
 
-SharedWindow::Level SharedWindow::Measure(Instant now) {
-  const MutexLock lock(mutex_);
-  WriteOff(now);
-  const Workload limit = window_.Limit(/*is_short=*/PaysDown(now + -kShortAfterPayDown));
-  // A window of bytes takes longer than its span only because of the fixed time of a commit. If that counted, only
-  // fresh proposals would fit, and a group with an older one in front would lose every turn.
-  Cost cost = window_.cost();
-  cost.per_byte = std::min(cost.per_byte, window_.Span() / static_cast<double>(limit.bytes));
-  return {open_, limit, window_.lasting(), cost};
+void SharedWindow::Tick() {
+  RelockableLock lock(mutex_);
+  if (counted_.empty()) return;
+  const WriteWindow::Ticket ticket{clock_->Now(), open_.records};
+  lock.Unlock();
+  Probe(ticket, ticket.at);
 }
 
-Instant SharedWindow::NoteHeld(Instant now) {
-  const MutexLock lock(mutex_);
-  if (now - std::exchange(episode_.held_at, now) >= Episode::kCalmAfter) episode_.began = now;
-  return episode_.began;
+// A batch that is much older than the probe has had its thread. It waits for something of its own group, such as a hung
+// state machine or a majority, and must not hold the others up.
+void SharedWindow::Probe(WriteWindow::Ticket ticket, Instant posted_at) {
+  if (is_probing_.exchange(true)) return;
+  apply_->Post([this, ticket, posted_at] {
+    {
+      const MutexLock lock(mutex_);
+      const Instant now = clock_->Now();
+      records_.OnFinish(now, ticket, now.nanos() - posted_at.nanos());
+      for (; !counted_.empty() && posted_at - counted_.front().since > bytes_.target(); ++first_number_) {
+        open_ = open_ - counted_.front().batch;
+        counted_.pop_front();
+      }
+    }
+    is_probing_ = false;
+    on_room_();
+  });
 }
 
-void SharedWindow::EngageThrottle(Instant now) {
-  pays_until_ns_.store((now + kPayDownLife).nanos(), std::memory_order_relaxed);
-}
-
-bool SharedWindow::PaysDown(Instant now) const { return now.nanos() < pays_until_ns_.load(std::memory_order_relaxed); }
-
+// The other hosts' leaders may keep the threads busy. This host's may always use the rest, or they would starve.
 void SharedWindow::NoteWork(Instant now, absl::Duration work, bool leads) {
-  if (!PaysDown(now)) return;
-  work /= apply_threads_;
+  if (now >= engaged_until_.load(std::memory_order_relaxed)) return;
   const MutexLock lock(mutex_);
-  for_all_.Charge(now, work, kThrottledShare);
-  if (leads) for_leaders_.Charge(now, work, kLeadersShareMin);
-  rests_until_ns_.store(std::min(for_all_.until(), for_leaders_.until()).nanos(), std::memory_order_relaxed);
-}
-
-void SharedWindow::WriteOff(Instant now) {
-  const auto age_max = static_cast<int64_t>((kWriteOffSecondsMin + kWriteOffFactor * window_.took()) * 1e9);
-  for (; !counted_.empty(); counted_.pop_front(), ++first_number_) {
-    const Counted& oldest = counted_.front();
-    if (oldest.batch.bytes > 0 && now.nanos() - oldest.since.nanos() < age_max) return;
-    open_ = open_ - oldest.batch;
-  }
-  window_.ForgetIfIdle(now);
+  for_all_.Charge(now, work / apply_threads_);
+  if (leads) for_leaders_.Charge(now, work / apply_threads_, 1 - kThrottledShare);
 }
 
 }  // namespace quorate::quorum

@@ -1,10 +1,10 @@
 // File: quorum/flow/shared_window.h
 //
-// The window for the sum of a host's leaders (M-175). A group's own window always admits one proposal, and a thousand
-// of those can keep the host's threads busy for longer than any caller waits.
+// The write window and the throttle for the sum of a host's leaders (M-175). A group's own window always admits one
+// proposal, and a thousand of those can keep the host's threads busy for longer than any caller waits.
 //
-// A batch that takes much longer than the others waits for something that only its group needs, such as a hung state
-// machine or a majority. It is *written off*: it no longer counts, so that it holds no other group up.
+// A batch may be slow for a cause that only its group has. So the records' window doesn't time batches, but an empty
+// task that queues with them for the apply threads.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_FLOW_SHARED_WINDOW_H_
@@ -18,88 +18,67 @@
 
 #include "base/mutex.h"
 #include "quorum/flow/throttle.h"
-#include "quorum/flow/window.h"
+#include "quorum/flow/write_window.h"
 
 namespace quorate::quorum {
 
-// A time in which proposals are held again and again.
-struct Episode {
-  static constexpr absl::Duration kCalmAfter = absl::Seconds(1);
-  Instant began;
-  Instant held_at;
-};
-
 class SharedWindow {
  public:
-  // Each host also applies what the others append. The addition lets a host with a small part of the work regain its
-  // share.
-  static constexpr Workload kAddedForHost = {4, 0};
-
   struct Ticket {
     uint64_t number = 0;
-    Window::Trip trip = {};
+    WriteWindow::Ticket records = {};
+    WriteWindow::Ticket bytes = {};
   };
-  struct Level {
-    Workload open;
-    Workload limit;
-    double lasting = 0;  // as in Window
-    Cost cost;
-    [[nodiscard]] Workload room() const { return limit - open + kAddedForHost; }
+  struct State {
+    WriteLoad room;
+    int64_t records_per_turn = 1;  // one thread applies a batch, so a larger one would leave the others idle
+    bool is_half_empty = true;
+    double seconds_needed = 0;  // as in WriteWindow
+    Instant throttled_until;
   };
 
-  // `on_room` runs after each finished batch.
-  SharedWindow(int apply_threads, std::function<void()> on_room)
-      : apply_threads_(apply_threads), on_room_(std::move(on_room)) {}
+  // `apply` shares the state machines' threads, and must stop before this object ends. `on_room` may run on any thread.
+  SharedWindow(Clock* clock, Executor* apply, int apply_threads, std::function<void()> on_room)
+      : clock_(clock), apply_(apply), apply_threads_(apply_threads), on_room_(std::move(on_room)) {}
 
-  // A ticket that is never finished is written off.
-  Ticket Append(Instant now, Workload batch);
-  // The steps are those of the batch's group.
-  void Commit(Window::Step step, Ticket& ticket);
-  void Finish(Window::Step step, Ticket& ticket);
-  Level Measure(Instant now);
+  State Read(Instant now);
+  // A ticket that isn't finished expires.
+  Ticket OnAppend(Instant now, WriteLoad batch);
+  void OnCommit(Instant now, const Ticket& ticket);
+  void OnFinish(const Ticket& ticket);
+  // Call it a few times a second.
+  void Tick();
 
-  // Counts the groups with unfinished batches. For a few, their own windows suffice.
-  void AddGroups(int groups) { groups_.fetch_add(groups, std::memory_order_relaxed); }
-  [[nodiscard]] bool has_many_groups() const { return groups_.load(std::memory_order_relaxed) >= kManyGroups; }
-
-  // A leader holds proposals because of the host. Returns since when its leaders have done so again and again.
-  Instant NoteHeld(Instant now);
   // The host's heartbeat asks whether a leader has been overloaded since the last one.
   void NoteOverload() { is_overloaded_.store(true, std::memory_order_relaxed); }
   bool TakeOverload() { return is_overloaded_.exchange(false, std::memory_order_relaxed); }
 
-  // A follower's threads serve all its groups, so one leader's rest wouldn't help it. While any leader pays down, all
-  // therefore rest by the work of this host's threads.
-  void EngageThrottle(Instant now);
-  [[nodiscard]] bool PaysDown(Instant now) const;
+  // A follower's threads serve all its groups, so one leader's throttle wouldn't help it. This one lasts for a second.
+  void EngageThrottle(Instant now) { engaged_until_.store(now + kCaughtUpLag, std::memory_order_relaxed); }
   // One of the threads has just ended `work`, for a group that this host leads or follows.
   void NoteWork(Instant now, absl::Duration work, bool leads);
-  [[nodiscard]] Instant rests_until() const {
-    return Instant::FromNanos(rests_until_ns_.load(std::memory_order_relaxed));
-  }
 
  private:
-  // With the groups that the host follows, so many take all its threads.
-  static constexpr int kManyGroups = 3;
   struct Counted {
     Instant since;
-    Workload batch;  // zero once it is finished
+    WriteLoad batch;  // zero once it is finished
   };
 
-  void WriteOff(Instant now) QUORATE_REQUIRES(mutex_);
+  void Probe(WriteWindow::Ticket ticket, Instant posted_at);
 
+  Clock* const clock_;
+  Executor* const apply_;
   const int apply_threads_;
   const std::function<void()> on_room_;
-  std::atomic<int> groups_{0};
   std::atomic<bool> is_overloaded_{false};
-  std::atomic<int64_t> pays_until_ns_{INT64_MIN};
-  std::atomic<int64_t> rests_until_ns_{0};
+  std::atomic<bool> is_probing_{false};
+  std::atomic<Instant> engaged_until_{Instant()};
   Mutex mutex_;
-  Window window_ QUORATE_GUARDED_BY(mutex_){1.0 / 32};
+  WriteWindow records_ QUORATE_GUARDED_BY(mutex_){kInitialWindow.records, /*has_fixed_cost=*/false};
+  WriteWindow bytes_ QUORATE_GUARDED_BY(mutex_){kInitialWindow.bytes, /*has_fixed_cost=*/true};
   std::deque<Counted> counted_ QUORATE_GUARDED_BY(mutex_);
   uint64_t first_number_ QUORATE_GUARDED_BY(mutex_) = 0;
-  Workload open_ QUORATE_GUARDED_BY(mutex_);
-  Episode episode_ QUORATE_GUARDED_BY(mutex_);
+  WriteLoad open_ QUORATE_GUARDED_BY(mutex_);
   Throttle for_all_ QUORATE_GUARDED_BY(mutex_);
   Throttle for_leaders_ QUORATE_GUARDED_BY(mutex_);
 };

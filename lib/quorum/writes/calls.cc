@@ -58,8 +58,6 @@ Instant PendingCalls::NextDeadline() const {
 namespace {
 
 constexpr size_t kRecordFramingBytes = sizeof(uint32_t);
-// EndCalls and OnTime complete calls in portions of this size, so that the engine can handle other events in between.
-constexpr size_t kEndsPerTurn = 256;
 
 absl::Status CheckVoter(const VoterChange& change) {
   const auto bad = [&](absl::string_view what) {
@@ -190,25 +188,42 @@ bool Calls::NeedsValidation(const Proposal& proposal) const {
   return !proposal.id.has_value() || (proposal.id->session != kDigestMarkSession && InquiredRecord(*proposal.id) == 0);
 }
 
-void Calls::Propose(Proposal&& proposal, ProposalDone&& done) {
-  if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done));
+// A proposal that no leader could take counts as empty, so that it gets its own error.
+bool Calls::BeginProposal(const Proposal& proposal, ProposalDone& done) {
+  size_t bytes = 0;
+  if (!proposal.records.empty() && !CheckProposal(proposal.records, &bytes).ok()) bytes = 0;
+  if (absl::Status full = open_proposals_.Begin(bytes); !full.ok()) {
+    if (done) std::move(done)(std::move(full));
+    return false;
+  }
+  done = [this, bytes, inner = std::move(done)](absl::StatusOr<Proposed> result) mutable {
+    open_proposals_.End(1, bytes);
+    if (inner) std::move(inner)(std::move(result));
+  };
+  return true;
+}
+
+void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool skips_queue) {
+  if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done), skips_queue);
   if (!context_.tenancy.sharing().threads) {
     const absl::Status valid = ValidateRecords(context_.options, proposal);
-    return valid.ok() ? ProposeValid(std::move(proposal), std::move(done)) : std::move(done)(valid);
+    return valid.ok() ? ProposeValid(std::move(proposal), std::move(done), skips_queue) : std::move(done)(valid);
   }
-  validator_.Add(std::move(proposal), [this, done = std::move(done)](absl::StatusOr<Proposal> valid) mutable {
-    valid.ok() ? ProposeValid(*std::move(valid), std::move(done)) : std::move(done)(valid.status());
-  });
+  validator_.Add(
+      std::move(proposal), [this, skips_queue, done = std::move(done)](absl::StatusOr<Proposal> valid) mutable {
+        valid.ok() ? ProposeValid(*std::move(valid), std::move(done), skips_queue) : std::move(done)(valid.status());
+      });
 }
 
 void Calls::Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done) {
   if (proposal.id.has_value() && !context_.options.validate)
-    return ProposeValid(std::move(proposal), std::move(done), records);
+    return ProposeValid(std::move(proposal), std::move(done), /*skips_queue=*/false, records);
   proposal.records = std::vector<std::string>(records.begin(), records.end());
   Propose(std::move(proposal), std::move(done));
 }
 
-void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, absl::Span<const absl::string_view> borrowed) {
+void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool skips_queue,
+                         absl::Span<const absl::string_view> borrowed) {
   auto waiter = std::make_shared<ProposalWaiter>();
   waiter->done = std::move(done);
   waiter->in_session = proposal.id.has_value();
@@ -244,6 +259,7 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, absl::Span<co
     waiter->opens_session = waiter->in_session && proposal.id->opens_session();
     waiter->id = proposal.id.value_or(ProposalId());
     waiter->frees_space = proposal.frees_space;
+    waiter->skips_queue = skips_queue || waiter->opens_session || waiter->id.session == kDigestMarkSession;
     refusal = proposals_.Add(waiter, context_.options.pending_bytes_max);
   }
   if (!refusal.ok()) waiter->Complete(refusal);

@@ -27,14 +27,16 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
+#include "quorate/limits.h"
 #include "quorum/context/level_gate.h"
 #include "quorum/context/peer_links.h"
-#include "quorum/flow/admission.h"
 #include "quorum/log/log_driver.h"
 #include "quorum/pending.h"
 #include "quorum/state/state_context.h"
+#include "quorum/writes/admission.h"
 #include "quorum/writes/batch_pace.h"
 #include "quorum/writes/group_validator.h"
+#include "quorum/writes/open_writes.h"
 #include "quorum/writes/pending_reads.h"
 #include "quorum/writes/trials.h"
 #include "quorum/writes/voter_clocks.h"
@@ -88,7 +90,10 @@ class Calls {
   [[nodiscard]] absl::Status RefusalAtAnyMember(absl::Duration timeout) const {
     return context_.runs() && context_.fault.ok() && !context_.stopping ? CheckTimeout(timeout) : Refusal();
   }
-  void Propose(Proposal&& proposal, ProposalDone&& done);
+  // Any thread may call it, before an application's proposal goes to the strand. False: `done` has got a refusal.
+  [[nodiscard]] bool BeginProposal(const Proposal& proposal, ProposalDone& done);
+  // A timer's record skips the queue. It has one at a time, so it can't starve the others.
+  void Propose(Proposal&& proposal, ProposalDone&& done, bool skips_queue = false);
   // The same for a proposal whose records lie in the caller's buffer.
   void Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done);
   // Like Propose, but returns the base offset that the records will have. If the current epoch ends before the records
@@ -139,7 +144,8 @@ class Calls {
  private:
   [[nodiscard]] bool NeedsValidation(const Proposal& proposal) const;
   // A session's proposal may have its records in `borrowed`.
-  void ProposeValid(Proposal&& proposal, ProposalDone&& done, absl::Span<const absl::string_view> borrowed = {});
+  void ProposeValid(Proposal&& proposal, ProposalDone&& done, bool skips_queue,
+                    absl::Span<const absl::string_view> borrowed = {});
   absl::Status AppendNamedVersion(const std::vector<ProposalWaiterPtr>& proposals);
   void FinishRead(raft::ReadOutcome outcome);
   [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
@@ -151,6 +157,7 @@ class Calls {
   const VoterClocks* clocks_ = nullptr;      // null: batches get this node's wall clock
   std::pair<Epoch, int32_t> named_version_;  // the last one that this node has appended
 
+  OpenWrites open_proposals_{"proposals", limits::kPendingProposalsMax, context_.options.pending_bytes_max};
   PendingProposals proposals_;
   Admission admission_{context_, proposals_};
   BatchPace batch_pace_;

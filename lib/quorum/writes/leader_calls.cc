@@ -24,6 +24,11 @@ void PutAttempt(CallAttempt attempt, std::string* out) {
   AppendLittleEndian(attempt.number, out);
 }
 
+// A repetition may have less left than its reserve, and the leader takes only a positive timeout.
+absl::Duration LeadersTime(absl::Duration left, absl::Duration reserve) {
+  return left > reserve ? left - reserve : left;
+}
+
 CallAttempt TakeAttempt(ByteReader* in) { return {in->Take<uint64_t>(), in->Take<uint32_t>()}; }
 
 // SetVoters tells its caller of a new voter that can't be reached, and of a rival change.
@@ -181,11 +186,8 @@ void LeaderCaller::Step(absl::Duration apply_wait) {
     leader_ = leader;
     epoch_ = context_.core->epoch();
     for (auto& [id, call] : calls_) {
-      // An overloaded leader's successor would fill its window with the calls that were refused for lack of time.
-      const bool has_given_up =
-          ReasonOf(call.last_refusal) == Reason::kOverloaded && !call.awaits_result && call.wake_at == call.deadline;
       // A bound call has no other way to a result than the attempt that this node is finishing.
-      if (has_given_up || (call.only_in.has_value() && call.awaits_result)) continue;
+      if (call.only_in.has_value() && call.awaits_result) continue;
       call.silences = 0;
       Requeue(id, call);
     }
@@ -219,7 +221,11 @@ void LeaderCaller::HoldHastyWrites(Instant now, absl::Duration apply_wait) {
   std::erase_if(unsent_, [&](uint64_t id) {
     Pending& call = calls_.at(id);
     if (call.kind != CallKind::kPropose || call.refusals < call.attempts) return false;
-    if (3 * apply_wait <= 2 * (call.deadline - now)) return false;
+    if (2 * apply_wait < call.deadline - now) {
+      // The leader allows for an ordinary backlog itself.
+      call.reserve = 2 * std::max(apply_wait - raft::kBusyLag, absl::ZeroDuration());
+      return false;
+    }
     if (refusal.ok()) {
       refusal = MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                           absl::StrCat("node ", context_.options.self.id.value(),
@@ -255,7 +261,7 @@ void LeaderCaller::SendToLeader(Instant now) {
     Pending& call = calls_.at(id);
     PutAttempt({id, ++call.attempts}, &bytes);
     AppendLittleEndian(static_cast<uint8_t>(call.kind), &bytes);
-    AppendLittleEndian(absl::ToInt64Nanoseconds(call.deadline - now), &bytes);
+    AppendLittleEndian(absl::ToInt64Nanoseconds(LeadersTime(call.deadline - now, call.reserve)), &bytes);
     PutSized(call.request, &bytes);
     call.is_on_wire = call.awaits_result = true;
     bytes_on_wire_ += call.request.size();
@@ -285,7 +291,8 @@ void LeaderCaller::OnResult(CallAttempt attempt, SideResult result) {
   if (attempt.number <= call.last_answered) return;  // a copy of an answer must not count twice
   call.last_answered = attempt.number;
   if (OutcomeOf(result.status()) == Outcome::kNotApplied) call.refusals += 1 + attempt.joined;
-  if (!MayPassForMember(call.kind, result.status())) return Finish(attempt.call, std::move(result));
+  const bool has_time = call.reserve > absl::ZeroDuration() && ReasonOf(result.status()) == Reason::kDeadlineExceeded;
+  if (!has_time && !MayPassForMember(call.kind, result.status())) return Finish(attempt.call, std::move(result));
   if (attempt.number < call.attempts || unsent_.contains(attempt.call)) return;
   LeaveWire(call);
   call.last_refusal = result.status();

@@ -136,7 +136,8 @@ class LeaderCaller {
     uint32_t attempts = 0;
     uint32_t refusals = 0;  // the attempts that certainly had no effect
     uint32_t last_answered = 0;
-    int silences = 0;  // of the present leader
+    int silences = 0;             // of the present leader
+    absl::Duration reserve = {};  // of its time, for this member's state machine; the leader gets the rest
     bool is_on_wire = false;
     bool awaits_result = false;  // of its latest attempt
     RefusalBackoff backoff = {};

@@ -127,7 +127,7 @@ void RecordTimer::Write() {
   };
   // The core notes a new host version in its next turn, and holds the proposal until then.
   if (proposal.host_version > context_.core->agreed_host_version()) context_.strand.Run([] {});
-  calls_.Propose(std::move(proposal), std::move(done));
+  calls_.Propose(std::move(proposal), std::move(done), /*skips_queue=*/true);
 }
 
 void RecordTimer::OnWritten(const absl::Status& result) {

@@ -1,6 +1,7 @@
 // File: quorum/writes/write_inbox.h
 //
-// Holds the application's writes until the engine's strand takes them, all at once and in their order.
+// Holds the application's writes until the engine's strand takes them, all at once and in their order. Writes::Begin
+// bounds them.
 //
 // A write that would only wait on the strand, such as for the leader's sync, needn't enter it. The strand therefore
 // says until when it will come back by itself. A write calls for it only if it can't wait so long, or fills a
@@ -23,6 +24,7 @@ struct CalledWrite {
   Proposal proposal;
   Instant deadline;
   ProposalDone done;  // not null
+  size_t bytes = 0;   // set by Writes::Begin
 };
 
 class WriteInbox {

@@ -15,8 +15,7 @@ void WritePath::Enable(WriteTaker taker) {
 void WritePath::Write(CalledWrite&& write) {
   const absl::Duration timeout = write.proposal.timeout;
   if (early_.MustWait()) {
-    size_t bytes = 0;
-    if (absl::Status fits = CheckWrite(write.proposal, &bytes); !fits.ok()) return writes_.Refuse(write, fits);
+    const size_t bytes = write.bytes;
     return early_.Hold(timeout, bytes,
                        [this, held = std::move(write)](const absl::StatusOr<absl::Duration>& left) mutable {
                          if (!left.ok()) return writes_.Refuse(held, left.status());

@@ -9,6 +9,7 @@
 #define QUORATE_QUORUM_WRITES_WRITE_PATH_H_
 
 #include <algorithm>
+#include <utility>
 
 #include "quorum/flow/lag.h"
 #include "quorum/state/apply/commit_feed.h"
@@ -26,7 +27,9 @@ class WritePath {
   // Call it before the start.
   void Enable(WriteTaker taker);
 
-  WriteInbox& inbox() { return inbox_; }  // any thread
+  // As WriteInbox::Put, but it may refuse the write. Any thread may call it.
+  [[nodiscard]] bool Put(CalledWrite&& write) { return writes_.Begin(write) && inbox_.Put(std::move(write)); }
+  WriteInbox& inbox() { return inbox_; }
   void TakeWrites() {
     if (!inbox_.has_writes()) return;
     for (CalledWrite& write : inbox_.Take()) Write(std::move(write));

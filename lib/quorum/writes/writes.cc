@@ -70,14 +70,15 @@ absl::Status CheckCallersId(const ProposalId& id) {
                           limits::kSessionWindowMax, " below this one"));
 }
 
-}  // namespace
-
+// Refuses a write that no leader could take, and otherwise returns its size in `bytes`.
 absl::Status CheckWrite(const Proposal& proposal, size_t* bytes) {
   *bytes = 0;
   if (proposal.id == ProposalId() && proposal.records.empty()) return absl::OkStatus();
   if (absl::Status fits = CheckProposal(proposal.records, bytes); !fits.ok()) return fits;
   return proposal.id.has_value() ? CheckCallersId(*proposal.id) : absl::OkStatus();
 }
+
+}  // namespace
 
 std::string EncodeProposeCall(const Proposal& proposal) {
   return EncodeSessionProposal({.id = *proposal.id,
@@ -107,29 +108,34 @@ SideResult EncodeProposeResult(const absl::StatusOr<Proposed>& proposed) {
   return out;
 }
 
-absl::Status Writes::Admit(const Proposal& proposal, size_t* bytes) const {
-  if (absl::Status valid = CheckWrite(proposal, bytes); !valid.ok()) return valid;
-  if (proposal.expected_epoch.has_value()) {
-    if (absl::Status leads = CheckLeads(context_, *proposal.expected_epoch); !leads.ok()) return leads;
+bool Writes::Begin(CalledWrite& write) {
+  absl::Status refusal = CheckWrite(write.proposal, &write.bytes);
+  if (refusal.ok()) refusal = open_.Begin(write.bytes);
+  if (!refusal.ok()) EndAtOnce(write, refusal);
+  return refusal.ok();
+}
+
+absl::Status Writes::Admit(const CalledWrite& write) const {
+  if (const std::optional<Epoch> epoch = write.proposal.expected_epoch; epoch.has_value()) {
+    if (absl::Status leads = CheckLeads(context_, *epoch); !leads.ok()) return leads;
   }
-  if (count_ < limits::kSessionWindowMax && bytes_ + *bytes <= context_.options.pending_bytes_max)
-    return context_.tenancy.AdmitProposal(*bytes, bytes_);
-  return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                   absl::StrCat("the queue of writes is full: ", count_, " writes with ", bytes_,
-                                " bytes wait (limits: pending_bytes_max = ", context_.options.pending_bytes_max, ", ",
-                                limits::kSessionWindowMax, " writes)"));
+  return context_.tenancy.AdmitProposal(write.bytes, bytes_);
 }
 
 void Writes::Refuse(CalledWrite& write, const absl::Status& why) {
+  open_.End(1, write.bytes);
+  EndAtOnce(write, why);
+}
+
+void Writes::EndAtOnce(CalledWrite& write, const absl::Status& why) {
   std::vector<EndedWrite> refused;
   refused.push_back({{.deadline = write.deadline, .done = std::move(write.done)}, why});
   taker_(std::move(refused));
 }
 
 void Writes::Add(CalledWrite&& write) {
-  auto& [proposal, deadline, done] = write;
-  size_t bytes = 0;
-  if (absl::Status refusal = Admit(proposal, &bytes); !refusal.ok()) return Refuse(write, refusal);
+  if (absl::Status refusal = Admit(write); !refusal.ok()) return Refuse(write, refusal);
+  auto& [proposal, deadline, done, bytes] = write;
   bytes_ += bytes;
   ++count_;
   if (proposal.id.has_value()) {
@@ -228,11 +234,14 @@ void Writes::Complete() {
   }
   ended_.clear();
   if (ended.empty()) return;
-  count_ -= ended.size();
+  size_t bytes = 0;
   for (auto& [write, result] : ended) {
-    bytes_ -= write.bytes;
+    bytes += write.bytes;
     HeedRefusal(&result);
   }
+  count_ -= ended.size();
+  bytes_ -= bytes;
+  open_.End(ended.size(), bytes);
   taker_(std::move(ended));
 }
 

@@ -4,7 +4,7 @@
 // until this member has applied the records. A write with its caller's own id bypasses that session, which would
 // renumber it (M-115).
 //
-// Use it only on the engine's strand.
+// Use it only on the engine's strand, but for Begin.
 #ifndef QUORATE_QUORUM_WRITES_WRITES_H_
 #define QUORATE_QUORUM_WRITES_WRITES_H_
 
@@ -28,10 +28,7 @@ std::string EncodeProposeCall(const Proposal& proposal);
 std::optional<Proposal> DecodeProposeCall(absl::string_view bytes, std::vector<absl::string_view>* records);
 SideResult EncodeProposeResult(const absl::StatusOr<Proposed>& proposed);
 
-// Refuses a write that no leader could take, and otherwise returns its size in `bytes`.
-absl::Status CheckWrite(const Proposal& proposal, size_t* bytes);
-
-// Gets the writes that have ended together, and runs their callbacks later.
+// Gets the writes that have ended together, on any thread, and runs their callbacks later.
 using WriteTaker = absl::AnyInvocable<void(std::vector<EndedWrite>)>;
 
 class Writes {
@@ -39,8 +36,9 @@ class Writes {
   Writes(EngineContext& context, LeaderCaller& caller) : context_(context), caller_(caller) {}
 
   void EndAt(WriteTaker taker) { taker_ = std::move(taker); }
+  // Checks a write on its caller's thread. False: it has ended. Otherwise Add or Refuse must follow.
+  [[nodiscard]] bool Begin(CalledWrite& write);
   void Add(CalledWrite&& write);
-  // Ends a write in place of Add.
   void Refuse(CalledWrite& write, const absl::Status& why);
   // A follower's timer ends the gathering only once a write takes part in it.
   [[nodiscard]] bool WouldWait() const {
@@ -71,7 +69,8 @@ class Writes {
     absl::StatusOr<Proposed> result = Proposed();
   };
 
-  absl::Status Admit(const Proposal& proposal, size_t* bytes) const;
+  [[nodiscard]] absl::Status Admit(const CalledWrite& write) const;
+  void EndAtOnce(CalledWrite& write, const absl::Status& why);
   void OnResult(uint64_t ticket, absl::StatusOr<Proposed> result);
   void OnNumberedResult(Numbered write);
   void ReleaseNumbered(Instant now);
@@ -80,6 +79,7 @@ class Writes {
   LeaderCaller& caller_;
   WriteTaker taker_;
 
+  OpenWrites open_{"writes", limits::kSessionWindowMax, context_.options.pending_bytes_max};
   WriteSession session_;
   size_t count_ = 0;
   size_t bytes_ = 0;

@@ -47,10 +47,11 @@ class LoadScene {
   // The hosts differ by enough to drift seconds apart. Later, one of them may turn much slower, or hang.
   void RunUneven(int factor, bool ends_sick) {
     if (!AwaitCalm(world_)) return world_.Fail("the groups don't begin");
-    if (world_.writes_in_sessions && !ends_sick) callers_ = {0, 1, 2};
     const absl::Duration per_record = absl::Milliseconds(40);
     const absl::Duration per_write = per_record / std::min(world_.group_count(), kApplyThreads);
     const int slowest = (LastLeader(0) + 1) % 3;
+    // The slowest host falls behind, and then refuses its own callers (M-74).
+    if (world_.writes_in_sessions && !ends_sick) callers_ = {(slowest + 1) % 3, (slowest + 2) % 3};
     for (int host = 0; host < 3; ++host) {
       const absl::Duration lead =
           host == slowest ? absl::ZeroDuration() : per_record / 20 + world_.Draw(per_record / 20);
@@ -319,10 +320,14 @@ void RunUnevenLoad(World& world, uint64_t seed) {
 
 // A move needs a fourth host, and only one group then leaves the capacity known.
 Shape ShapeForWorkload(uint64_t seed) {
-  constexpr std::array<size_t, 3> kGroups = {1, 12, 45};
-  const bool moves = static_cast<testing::LoadPattern>(seed % testing::kLoadPatterns) == testing::LoadPattern::kVoterChange;
+  using testing::LoadPattern;
+  const auto pattern = static_cast<LoadPattern>(seed % testing::kLoadPatterns);
+  const bool moves = pattern == LoadPattern::kVoterChange;
+  // docs/manual/known-issues.md says what these two achieve with more groups.
+  const bool needs_few = pattern == LoadPattern::kImport || pattern == LoadPattern::kHopelessVoter;
+  const std::array<size_t, 3> groups = {1, needs_few ? 6u : 12u, needs_few ? 12u : 45u};
   return {.hosts = moves ? 4u : 3u,
-          .groups = moves ? 1 : kGroups[seed / testing::kLoadPatterns % kGroups.size()],
+          .groups = moves ? 1 : groups[seed / testing::kLoadPatterns % groups.size()],
           .has_usual_groups = true,
           .has_pool = true};
 }

@@ -146,7 +146,6 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
   const absl::StatusOr<std::vector<LoggedProposal>> proposals = DecodeSessionBatch(batch);
   if (!proposals.ok()) return proposals.status();
   if (waiting != nullptr) waiting->results.resize(batch.record_count());
-  size_t skipped_records = 0;
   for (const LoggedProposal& proposal : *proposals) {
     if (proposal.records.empty()) {
       absl::StatusOr<Proposed> opened = Proposed{proposal.session_number, batch.epoch(), {std::string()}};
@@ -162,7 +161,6 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
       if (level_ >= kProposalChecksumsLevel) checksum = ChecksumOfRecords(proposal.records);
       if (std::optional<absl::StatusOr<Proposed>> response = sessions_.Admit(*proposal.id, proposal.offset, checksum)) {
         if (waiting != nullptr) skipped_.emplace(proposal.offset, Skipped{*proposal.id, *std::move(response)});
-        skipped_records += proposal.records.size();
         continue;
       }
       sessions_.Remember(*proposal.id, {proposal.offset, batch.epoch()}, checksum);
@@ -175,8 +173,6 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
       admitted_.push_back({*proposal.id, proposal.offset, batch.epoch(), {results, proposal.records.size()}});
     }
   }
-  if (skipped_records > 0 && waiting != nullptr && !waiting->waiters.empty())
-    parts_.owner->SkipsRecords(batch.end_offset(), static_cast<int64_t>(skipped_records));
   return absl::OkStatus();
 }
 

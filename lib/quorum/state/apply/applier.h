@@ -44,8 +44,6 @@ class Applier {
     virtual void BetweenCalls(Offset end, bool is_inside_batch) = 0;
     // A call of Apply or Commit has just ended.
     virtual void Worked(Instant began, Instant ended) = 0;
-    // So many records of this leader's batch that ends at `end` don't reach the state machine, such as repetitions.
-    virtual void SkipsRecords(Offset end, int64_t records) = 0;
     // The state reflects exactly the records below `end`, whose last batch has a comparison's mark (digest_orders.h).
     virtual void ReachedMark(uint64_t token, Offset end) = 0;
     // A snapshot would shorten the database's note.

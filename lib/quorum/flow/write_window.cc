@@ -1,0 +1,72 @@
+#include "quorum/flow/write_window.h"
+
+#include <algorithm>
+
+#include "quorum/flow/throttle.h"
+
+namespace quorate::quorum {
+namespace {
+
+constexpr double kTargetSeconds = 0.25;
+constexpr double kTargetPerFastest = 4;
+// The window grows by at most this factor in a round trip, so a wait may be so much longer than the last one.
+constexpr double kWindowGrowth = 2;
+constexpr int64_t kInitialPerFloor = 16;
+
+}  // namespace
+
+int64_t WriteWindow::floor() const { return initial_ / kInitialPerFloor; }
+
+double WriteWindow::TargetSeconds() const { return std::max(kTargetSeconds, kTargetPerFastest * fastest_); }
+
+// One stall delays all batches under way, but not those of the next round trip, so the lesser sample counts. The window
+// keeps waits near the target, so a small sample is scaled up no further.
+double WriteWindow::SecondsNeeded(int64_t ahead) const {
+  const auto scale = [amount = static_cast<double>(std::max(ahead, floor() / 2))](const Sample& sample) {
+    return std::min(sample.waited * amount / sample.ahead, std::max(sample.waited, kTargetSeconds));
+  };
+  return kWindowGrowth * std::min(scale(samples_[0]), scale(samples_[1]));
+}
+
+// A proposal is never split, so one that exceeds the floor by itself is minimal too.
+WriteWindow::Ticket WriteWindow::OnAppend(Instant now, int64_t before, int64_t batch) const {
+  return {now, before + batch, has_fixed_cost_ && before + (limit() <= floor() ? 1 : batch) <= floor()};
+}
+
+void WriteWindow::OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns) {
+  const double took = static_cast<double>(std::max<int64_t>(now.nanos() - ticket.at.nanos(), 1)) * 1e-9;
+  const double waited = std::min(static_cast<double>(waited_ns) * 1e-9, took);
+  const auto ahead = static_cast<double>(ticket.ahead);
+  fastest_ = ticket.is_minimal ? waited : std::min(fastest_, waited);
+  if (ticket.is_minimal) {
+    is_probing_ = false;
+    probe_at_ = now + kReviewPeriod;
+  }
+  if (ticket.at >= sampled_at_) {
+    samples_ = {samples_[1], Sample{waited, static_cast<double>(std::max(ticket.ahead, floor() / 2))}};
+    sampled_at_ = now;
+  }
+
+  const double target = TargetSeconds();
+  const int64_t fits =
+      std::max(floor(), static_cast<int64_t>(ahead * std::min(kWindowGrowth, 1 + (target - waited) / took)));
+  if (waited > target) {
+    limit_ = std::min(limit_, fits);
+    // If it is the fixed cost that has risen, smaller batches only lower the rate. So one minimal batch measures it.
+    is_probing_ = has_fixed_cost_ && now >= probe_at_;
+  } else if (fits >= limit_ || now - confirmed_at_ > kHoldMax) {
+    // Records may have become dearer since the window was last filled.
+    limit_ = std::max(fits, std::min(limit_, initial_));
+  } else {
+    return;
+  }
+  confirmed_at_ = now;
+}
+
+void WriteWindow::RestartIfIdle(Instant now) {
+  if (now - sampled_at_ <= kHoldMax) return;
+  limit_ = std::min(limit_, initial_);
+  samples_ = {};
+}
+
+}  // namespace quorate::quorum

@@ -1,0 +1,256 @@
+#include "quorum/writes/admission.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
+#include "quorate/status.h"
+
+namespace quorate::quorum {
+namespace {
+
+constexpr char kOverloadedProblem[] = "overloaded";
+// An overload is reported after this time, and outlasts its last sign by as much.
+constexpr absl::Duration kOverloadDelay = absl::Seconds(1);
+
+WriteLoad LoadOf(const ProposalWaiter& waiter) {
+  return {static_cast<int64_t>(waiter.record_count), static_cast<int64_t>(waiter.bytes)};
+}
+
+Instant LastStart(const ProposalWaiter& waiter, double seconds_needed) {
+  return Instant::FromNanos(waiter.deadline.nanos() - static_cast<int64_t>(seconds_needed * 1e9));
+}
+
+}  // namespace
+
+// ---- Appending ----
+
+bool Admission::MayAppend() {
+  if (std::exchange(epoch_, context_.core->epoch()) != context_.core->epoch()) Reset();
+  now_ = context_.Now();
+  room_ = {INT64_MAX, INT64_MAX};
+  // The controller has already built on the offsets that it was promised.
+  if (proposals_.has_promises()) return true;
+  retry_at_ = Instant::Infinite();
+  refusals_left_ = kEndsPerTurn;
+  needed_on_host_ = 0;
+  room_ = OwnRoom();
+  if (SharedWindow* const shared = context_.tenancy.shared_window(); shared != nullptr && room_.is_positive()) {
+    const WriteLoad on_host = RoomOnHost(*shared);
+    room_ = {std::min(room_.records, on_host.records), std::min(room_.bytes, on_host.bytes)};
+  }
+  if (room_.is_positive() && Choose({}) != nullptr) return true;
+  Hold();
+  return false;
+}
+
+std::vector<ProposalWaiterPtr> Admission::TakeBatch() {
+  std::vector<ProposalWaiterPtr> batch = proposals_.TakeQueued(
+      std::min<size_t>(context_.options.batch_bytes_max, static_cast<size_t>(room_.bytes)),
+      static_cast<size_t>(room_.records), [this](size_t records, size_t bytes) {
+        return proposals_.has_promises() ? &proposals_.first_queued()
+                                         : Choose({static_cast<int64_t>(records), static_cast<int64_t>(bytes)});
+      });
+  if (!proposals_.has_promises()) Hold();
+  return batch;
+}
+
+WriteLoad Admission::OwnRoom() {
+  if (now_ < throttle_.until()) {
+    retry_at_ = throttle_.until();
+    return {};
+  }
+  if (batches_.empty()) {
+    records_.RestartIfIdle(now_);
+    bytes_.RestartIfIdle(now_);
+  }
+  // No majority takes records, for example because its disks are full.
+  if (committed_ < batches_.size() && now_ - batches_[committed_].records.at > kHoldMax) return {};
+  // A full window waits until the state machine has only half of it left. Refilling it at once would keep the batches
+  // as small as they are, and a state machine with a cost per call slow.
+  const int64_t open = std::min(open_.records, Unapplied().records);
+  const int64_t applying = std::min(open, context_.core->high_watermark() - applied_);
+  is_full_ = open >= records_.limit() || (is_full_ && 2 * applying > records_.limit());
+  return is_full_ ? WriteLoad() : WriteLoad{records_.limit() - open, bytes_.limit() - open_.bytes};
+}
+
+WriteLoad Admission::RoomOnHost(SharedWindow& shared) {
+  const SharedWindow::State host = shared.Read(now_);
+  needed_on_host_ = host.seconds_needed;
+  // A turn may exceed the room. Batches would otherwise stay as small as those that have just made it.
+  if (context_.turns.Has(Work::kWindow)) {
+    return {std::clamp(host.room.records, (host.records_per_turn + 1) / 2, host.records_per_turn),
+            std::max<int64_t>(host.room.bytes, 1)};
+  }
+  if (host.room.is_positive() && now_ >= host.throttled_until) {
+    if (!context_.tenancy.resources().IsAwaited(Work::kWindow)) return host.room;
+    if (host.is_half_empty) return {host.records_per_turn, host.room.bytes};
+  }
+  context_.turns.Take(Work::kWindow);
+  standing_since_ = std::min(standing_since_, now_);
+  return {};
+}
+
+// The records of earlier leaders count too.
+WriteLoad Admission::Unapplied() const { return {context_.core->log_end().end - applied_, open_.bytes}; }
+
+// The time until the commit is mostly that of links and disks, which no backlog lengthens, so it counts once.
+double Admission::SecondsNeeded(WriteLoad batch) const {
+  const WriteLoad ahead = Unapplied() + batch;
+  return std::max(needed_on_host_, records_.SecondsNeeded(ahead.records) + bytes_.SecondsNeeded(ahead.bytes) / 2);
+}
+
+// Returns the proposal that follows `batch`, or null. One that lacks the time waits for a shorter backlog. In a lasting
+// overload it is refused instead, or only such proposals would come first, and each would have to go alone.
+const ProposalWaiter* Admission::Choose(WriteLoad batch) {
+  const auto fits = [&](const ProposalWaiter& waiter) {
+    return now_ <= LastStart(waiter, SecondsNeeded(batch + LoadOf(waiter)));
+  };
+  const bool is_empty = batches_.empty() && batch.records == 0;
+  while (proposals_.has_queued()) {
+    const ProposalWaiter* next = proposals_.overtaker();
+    if (next == nullptr || (!has_problem() && !fits(*next))) next = &proposals_.first_queued();
+    if (fits(*next)) return next;
+    // An empty window admits one proposal anyway, because only that can show that the waits have become shorter.
+    const bool is_last = proposals_.queued_records() == LoadOf(*next).records;
+    if (is_empty && (is_last || !has_problem()) && now_ <= LastStart(*next, needed_on_host_)) return next;
+    if (!is_empty && !has_problem()) break;
+    if (refusals_left_ == 0) {
+      retry_at_ = now_;
+      break;
+    }
+    Refuse(*next);
+  }
+  return nullptr;
+}
+
+void Admission::Hold() {
+  if (!proposals_.has_queued()) return;
+  proposals_.HoldQueued();
+  held_until_ = now_ + kOverloadDelay;
+}
+
+void Admission::NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch) {
+  WriteLoad load;
+  for (const ProposalWaiterPtr& waiter : batch) load = load + LoadOf(*waiter);
+  const WriteLoad before = Unapplied() - WriteLoad{load.records, 0};
+  open_ = open_ + load;
+  // The batch was taken at `now_`. Its trial since then counts as the state machine's time (trials.h).
+  OpenBatch& open = batches_.emplace_back(OpenBatch{context_.core->log_end().end, load,
+                                                    records_.OnAppend(now_, before.records, load.records),
+                                                    bytes_.OnAppend(now, before.bytes, load.bytes)});
+  // The state machine never sees a session's opening, which therefore says nothing about its fixed cost.
+  if (batch.back()->opens_session) open.records.is_minimal = false;
+  is_full_ = open.records.ahead >= records_.limit();
+  if (SharedWindow* const shared = context_.tenancy.shared_window()) open.shared = shared->OnAppend(now, load);
+  context_.turns.End(Work::kWindow);
+}
+
+// ---- Finishing ----
+
+void Admission::AfterEvents(Offset applied, NodeId awaited) {
+  applied_ = applied;
+  context_.turns.End(Work::kWindow);
+  const int64_t worked_ns = worked_ns_.load(std::memory_order_relaxed) - charged_ns_;
+  charged_ns_ += worked_ns;
+  if (awaited != kNoNode && worked_ns > 0) throttle_.Charge(context_.Now(), absl::Nanoseconds(worked_ns));
+  if (awaited != kNoNode || !has_problem()) awaited_ = awaited;
+  if (batches_.empty() && !proposals_.has_held() && !has_problem() && standing_since_.is_infinite()) return;
+  if (context_.core->role() != ReplicaRole::kLeader || context_.core->epoch() != epoch_) return Reset();
+  if (!batches_.empty() && batches_.front().end <= context_.core->high_watermark()) FinishBatches();
+  if (proposals_.has_held() || has_problem()) WatchHeld(context_.Now());
+  if (!proposals_.has_held()) standing_since_ = Instant::Infinite();
+}
+
+// Bytes cost their time before the commit, and records after it. So a long link doesn't shrink the records' window.
+void Admission::FinishBatches() {
+  const Instant now = context_.Now();
+  SharedWindow* const shared = context_.tenancy.shared_window();
+  for (; committed_ < batches_.size() && batches_[committed_].end <= context_.core->high_watermark(); ++committed_) {
+    OpenBatch& batch = batches_[committed_];
+    batch.commit_ns = now.nanos() - batch.bytes.at.nanos();
+    if (shared != nullptr) shared->OnCommit(now, batch.shared);
+  }
+  auto batch = batches_.begin();
+  for (; committed_ > 0 && batch->end <= applied_; ++batch, --committed_) {
+    open_ = open_ - batch->load;
+    records_.OnFinish(now, batch->records, now.nanos() - batch->records.at.nanos() - batch->commit_ns);
+    bytes_.OnFinish(now, batch->bytes, batch->commit_ns);
+    if (shared != nullptr) shared->OnFinish(batch->shared);
+    standing_since_ = std::min(standing_since_, now);
+  }
+  batches_.erase(batches_.begin(), batch);
+}
+
+void Admission::Reset() {
+  if (SharedWindow* const shared = context_.tenancy.shared_window()) {
+    for (const OpenBatch& batch : batches_) shared->OnFinish(batch.shared);
+  }
+  batches_.clear();
+  committed_ = 0;
+  open_ = {};
+  retry_at_ = standing_since_ = Instant::Infinite();
+  if (has_problem()) context_.problems.Clear(kOverloadedProblem);
+  problem_ends_at_ = Instant::Infinite();
+}
+
+// ---- Refusing ----
+
+// The queue must stand for half of the time, so that one slow record fails no proposal that can wait for it.
+Instant Admission::HoldEnd(absl::Duration hold) const {
+  return standing_since_.is_infinite()
+             ? standing_since_
+             : std::max(proposals_.first_queued().proposed_at + hold, standing_since_ + hold / 2);
+}
+
+// Of the held proposal with the earliest deadline. Before an overload, the backlog may be gone in a moment.
+Instant Admission::LastChance() const {
+  return LastStart(proposals_.most_urgent(),
+                   has_problem() ? SecondsNeeded({}) : records_.SecondsNeeded(0) + bytes_.SecondsNeeded(0) / 2);
+}
+
+void Admission::WatchHeld(Instant now) {
+  if (retry_at_ <= now) retry_at_ = Instant::Infinite();
+  // A caller that limits its open calls may never be refused.
+  if (proposals_.has_held() && now >= HoldEnd(kOverloadDelay)) ReportOverload(now);
+  for (refusals_left_ = kEndsPerTurn; refusals_left_ > 0 && proposals_.has_held();) {
+    const bool is_late = now >= LastChance();
+    if (!is_late && now < HoldEnd(kHoldMax)) break;
+    Refuse(is_late ? proposals_.most_urgent() : proposals_.first_queued());
+  }
+  if (now < problem_ends_at_) return;
+  problem_ends_at_ = Instant::Infinite();
+  context_.problems.Clear(kOverloadedProblem);
+}
+
+void Admission::Refuse(const ProposalWaiter& waiter) {
+  if (refusals_left_-- == kEndsPerTurn) {
+    ReportOverload(context_.Now());
+    refusal_ = MakeError(
+        Reason::kOverloaded, Outcome::kNotApplied,
+        absl::StrCat("the leader can't finish the proposal in time: ", Unapplied().records,
+                     " records are unfinished, and ", proposals_.queued_records(), " wait",
+                     context_.turns.Awaits(Work::kWindow) ? " behind its host's other groups" : "", DescribeAwaited()));
+  }
+  proposals_.Refuse(waiter, refusal_);
+}
+
+void Admission::ReportOverload(Instant now) {
+  if (SharedWindow* const shared = context_.tenancy.shared_window()) shared->NoteOverload();
+  const bool was_reported = !std::exchange(problem_ends_at_, now + kOverloadDelay).is_infinite();
+  if (std::exchange(reported_awaited_, awaited_) == awaited_ && was_reported) return;
+  context_.problems.Raise(
+      MakeProblem(kOverloadedProblem, "proposals arrive faster than this leader finishes them" + DescribeAwaited()));
+}
+
+std::string Admission::DescribeAwaited() const {
+  return awaited_ == kNoNode ? "" : absl::StrCat("; it rests so that node ", awaited_.value(), " can catch up");
+}
+
+Instant Admission::NextDeadline() const {
+  if (!proposals_.has_held()) return problem_ends_at_;
+  return std::min({problem_ends_at_, retry_at_, HoldEnd(has_problem() ? kHoldMax : kOverloadDelay), LastChance()});
+}
+
+}  // namespace quorate::quorum
