@@ -22,6 +22,7 @@
 #include "quorum/state/database_note.h"
 #include "quorum/state/members.h"
 #include "quorum/state/snapshots/checkpoint_stream.h"
+#include "quorum/state/trial_order.h"
 
 namespace quorate::quorum {
 
@@ -73,6 +74,12 @@ class CommitSink {
   // Applies the chunk, now or later. The sink must call Engine::Applied(chunk.end()) for each chunk, in order. The
   // engine lets only a few chunks be outstanding at a time.
   virtual void Commit(CommittedChunk chunk) = 0;
+  // Tries a batch that follows all chunks so far, and keeps the trial until a chunk or UndoTrial comes. `done` runs
+  // once, on any thread. Only the sink of a database with trials is asked.
+  virtual void Try(const std::shared_ptr<TrialOrder>& order, TrialDone done) {
+    std::move(done)({.passed = order->proposals.size()});
+  }
+  virtual void UndoTrial() {}
   // Captures the applied state, now or a little later. `done` runs once, on any thread. If the capture fails, the
   // engine retries it later.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }

@@ -58,8 +58,6 @@ Instant PendingCalls::NextDeadline() const {
 namespace {
 
 constexpr size_t kRecordFramingBytes = sizeof(uint32_t);
-// EndCalls and OnTime complete calls in portions of this size, so that the engine can handle other events in between.
-constexpr size_t kEndsPerTurn = 256;
 
 absl::Status CheckVoter(const VoterChange& change) {
   const auto bad = [&](absl::string_view what) {
@@ -190,25 +188,42 @@ bool Calls::NeedsValidation(const Proposal& proposal) const {
   return !proposal.id.has_value() || (proposal.id->session != kDigestMarkSession && InquiredRecord(*proposal.id) == 0);
 }
 
-void Calls::Propose(Proposal&& proposal, ProposalDone&& done) {
-  if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done));
+// A proposal that no leader could take counts as empty, so that it gets its own error.
+bool Calls::BeginProposal(const Proposal& proposal, ProposalDone& done) {
+  size_t bytes = 0;
+  if (!proposal.records.empty() && !CheckProposal(proposal.records, &bytes).ok()) bytes = 0;
+  if (absl::Status full = open_proposals_.Begin(bytes); !full.ok()) {
+    if (done) std::move(done)(std::move(full));
+    return false;
+  }
+  done = [this, bytes, inner = std::move(done)](absl::StatusOr<Proposed> result) mutable {
+    open_proposals_.End(1, bytes);
+    if (inner) std::move(inner)(std::move(result));
+  };
+  return true;
+}
+
+void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool skips_queue) {
+  if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done), skips_queue);
   if (!context_.tenancy.sharing().threads) {
     const absl::Status valid = ValidateRecords(context_.options, proposal);
-    return valid.ok() ? ProposeValid(std::move(proposal), std::move(done)) : std::move(done)(valid);
+    return valid.ok() ? ProposeValid(std::move(proposal), std::move(done), skips_queue) : std::move(done)(valid);
   }
-  validator_.Add(std::move(proposal), [this, done = std::move(done)](absl::StatusOr<Proposal> valid) mutable {
-    valid.ok() ? ProposeValid(*std::move(valid), std::move(done)) : std::move(done)(valid.status());
-  });
+  validator_.Add(
+      std::move(proposal), [this, skips_queue, done = std::move(done)](absl::StatusOr<Proposal> valid) mutable {
+        valid.ok() ? ProposeValid(*std::move(valid), std::move(done), skips_queue) : std::move(done)(valid.status());
+      });
 }
 
 void Calls::Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done) {
   if (proposal.id.has_value() && !context_.options.validate)
-    return ProposeValid(std::move(proposal), std::move(done), records);
+    return ProposeValid(std::move(proposal), std::move(done), /*skips_queue=*/false, records);
   proposal.records = std::vector<std::string>(records.begin(), records.end());
   Propose(std::move(proposal), std::move(done));
 }
 
-void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, absl::Span<const absl::string_view> borrowed) {
+void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool skips_queue,
+                         absl::Span<const absl::string_view> borrowed) {
   auto waiter = std::make_shared<ProposalWaiter>();
   waiter->done = std::move(done);
   waiter->in_session = proposal.id.has_value();
@@ -242,6 +257,9 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, absl::Span<co
     waiter->deadline = waiter->proposed_at + proposal.timeout;
     waiter->epoch = context_.core->epoch();
     waiter->opens_session = waiter->in_session && proposal.id->opens_session();
+    waiter->id = proposal.id.value_or(ProposalId());
+    waiter->frees_space = proposal.frees_space;
+    waiter->skips_queue = skips_queue || waiter->opens_session || waiter->id.session == kDigestMarkSession;
     refusal = proposals_.Add(waiter, context_.options.pending_bytes_max);
   }
   if (!refusal.ok()) waiter->Complete(refusal);
@@ -322,12 +340,15 @@ bool Calls::MayAppend() const {
 }
 
 bool Calls::IsBatchDue() {
+  if (trials_.HoldsBatch()) return false;
+  if (!proposals_.tried().empty()) return MayAppend() && context_.turns.MayAppend();
   if (!proposals_.has_queued() || !MayAppend() || !context_.turns.MayAppend()) return false;
   // A turn at the host's window would be lost by waiting.
   return (context_.turns.Has(Work::kWindow) || !AwaitsLog()) && admission_.MayAppend();
 }
 
 bool Calls::AwaitsLog() const {
+  if (trials_.HoldsBatch()) return true;
   // Normally, proposals wait until the previous append is synced, or until they fill a batch. A new leader makes one
   // exception: it appends its first proposals without waiting for the sync of its LeaderChange record. The proposals
   // thus reach the log before the followers begin to fetch. Each follower then receives the LeaderChange record and the
@@ -360,7 +381,7 @@ absl::Status Calls::AppendNamedVersion(const std::vector<ProposalWaiterPtr>& pro
 bool Calls::AppendProposals() {
   if (!IsBatchDue()) return false;
 
-  std::vector<ProposalWaiterPtr> taken = admission_.TakeBatch();
+  std::vector<ProposalWaiterPtr> taken = proposals_.tried().empty() ? admission_.TakeBatch() : proposals_.TakeTried();
   std::vector<ProposalWaiterPtr> batch;
   std::vector<absl::string_view> records;
   batch.reserve(taken.size());
@@ -368,6 +389,8 @@ bool Calls::AppendProposals() {
   const bool in_sessions =
       std::any_of(taken.begin(), taken.end(), [](const ProposalWaiterPtr& waiter) { return waiter->in_session; });
   const absl::Status named = AppendNamedVersion(taken);
+  int64_t wall_ms = BatchStampMs(context_, clocks_);
+  if (named.ok() && !trials_.Passes(taken, &wall_ms)) return true;
   Offset next = context_.core->log_end().end;
   for (ProposalWaiterPtr& waiter : taken) {
     if (waiter->epoch != context_.core->epoch() || (waiter->offset_promised && waiter->base_offset != next)) {
@@ -390,7 +413,6 @@ bool Calls::AppendProposals() {
     batch.push_back(std::move(waiter));
   }
   if (batch.empty()) return false;
-  const int64_t wall_ms = BatchStampMs(context_, clocks_);
   const Instant now = context_.Now();
   absl::StatusOr<Offset> appended = !named.ok()   ? named
                                     : in_sessions ? context_.core->ProposeInSessions(now, records, wall_ms)
@@ -446,6 +468,7 @@ void Calls::ExpireCalls() {
 }
 
 void Calls::EndCalls(Offset applied_end) {
+  trials_.AfterEvents(applied_end);
   bool more = proposals_.FinishSome(kEndsPerTurn);
   more |= reads_.FinishSome(kEndsPerTurn);
   if (context_.awaited_migration.empty()) more |= reads_.CompleteUpTo(applied_end, kEndsPerTurn);
@@ -474,6 +497,7 @@ void Calls::LeadershipLost() {
         MakeError(Reason::kLeadershipLost, Outcome::kNotApplied, "leadership changed before the proposal was appended");
   }
   const absl::Status open_fate = UnknownFate(Reason::kLeadershipLost, "this node lost its leadership");
+  trials_.End();
   proposals_.KeepBelow(context_.core->high_watermark());
   proposals_.Fail(refusal, open_fate);
 }
@@ -485,6 +509,7 @@ void Calls::LogReplaced() {
 void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
   const Reason reason = ReasonOf(refusal);
   admission_.Reset();
+  trials_.End();
   proposals_.FailKept(UnknownFate(reason, why));
   proposals_.Fail(refusal, UnknownFate(reason, why));
   if (context_.stopped) proposals_.FinishSome(SIZE_MAX);  // EndCalls won't run again, so finish them all now.
@@ -504,7 +529,7 @@ void Calls::OnTime(Instant now) {
 
 Instant Calls::NextDeadline() const {
   return std::min({proposals_.NextDeadline(), admission_.NextDeadline(), reads_.NextDeadline(),
-                   voter_changes_.NextDeadline(), transfers_.NextDeadline()});
+                   voter_changes_.NextDeadline(), transfers_.NextDeadline(), trials_.NextDeadline()});
 }
 
 }  // namespace quorate::quorum

@@ -1,20 +1,24 @@
 // Tests SqliteStateMachine in the public simulator.
+#include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <string>
 
 #include "quorate/sqlite_state_machine.h"
+#include "service/databases/careless_sql.h"
 #include "service/databases/simulation.h"
 #include "support/temp_dir.h"
 
 namespace quorate::databases_test {
 namespace {
 
-// Counts each letter, with a schema and without migrations.
+// Counts each letter, with a schema that predates its migration.
 struct SqliteLetters : SqliteStateMachine {
   using SqliteStateMachine::SqliteStateMachine;
   explicit SqliteLetters(const std::string& directory)
-      : SqliteStateMachine({.directory = directory, .schema = "CREATE TABLE letters (letter PRIMARY KEY, n)"}) {}
+      : SqliteStateMachine(
+            {.directory = directory, .schema = "CREATE TABLE letters (letter PRIMARY KEY, n)", .migrations = {""}}) {}
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     return RunSql("INSERT INTO letters VALUES (?, 1) ON CONFLICT DO UPDATE SET n = n + 1", {record.data}).status();
   }
@@ -37,6 +41,15 @@ struct MigratedSqliteLetters final : SqliteLetters {
     return SqliteLetters::ApplyRecord(record);
   }
 };
+
+// QUORATE_SQL_SEEDS=FIRST..LAST chooses the seeds.
+TEST_CASE("Careless SQL halts no simulated member, and leaves them equal") {
+  unsigned first = 1;
+  unsigned last = 4;
+  if (const char* const seeds = std::getenv("QUORATE_SQL_SEEDS"))
+    REQUIRE(std::sscanf(seeds, "%u..%u", &first, &last) == 2);  // NOLINT(cert-err34-c)
+  for (unsigned seed = first; seed <= last; ++seed) CHECK(SimulateCarelessSql(seed) == "");
+}
 
 TEST_CASE("SQLite runs in the simulator") { Simulation<SqliteLetters>::CheckPlan(); }
 

@@ -36,6 +36,7 @@ class DigestTaker {
     uint64_t token = 0;
     Offset end = {};
     uint64_t refusals_hash = 0;  // as of `end`
+    uint64_t changes_hash = 0;   // likewise
   };
 
   explicit DigestTaker(Parts parts) : parts_(std::move(parts)) {}
