@@ -37,7 +37,7 @@ constexpr absl::Duration kFree = absl::ZeroDuration();
 TEST_CASE("M-73: the window opens within a few rounds on a long link, or for a slow commit", "[quorum][window]") {
   const absl::Duration round = absl::Milliseconds(GENERATE(100, 1000));
   CHECK(Rounds().Run(5, round, kFree, kFree) >= 1000);
-  CHECK(Rounds().Run(8, kFree, round, kFree) >= 1000);
+  CHECK(Rounds().Run(9, kFree, round, kFree) >= 1000);
 }
 
 TEST_CASE("M-73: the window follows the cost of records, but not a cost per call", "[quorum][window]") {

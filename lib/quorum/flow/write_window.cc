@@ -22,8 +22,13 @@ double WriteWindow::TargetSeconds() const { return std::max(kTargetSeconds, kTar
 // One stall delays all batches under way, but not those of the next round trip, so the lesser sample counts. The window
 // keeps waits near the target, so a small sample is scaled up no further.
 double WriteWindow::SecondsNeeded(int64_t ahead) const {
-  const auto scale = [amount = static_cast<double>(std::max(ahead, floor() / 2))](const Sample& sample) {
-    return std::min(sample.waited * amount / sample.ahead, std::max(sample.waited, kTargetSeconds));
+  const auto amount = static_cast<double>(std::max(ahead, floor() / 2));
+  const double target = TargetSeconds();
+  const auto scale = [&](const Sample& sample) {
+    // A fixed cost that sets the target doesn't grow with the backlog. A minimal batch can't show how much of it does.
+    const bool is_fixed = target > kTargetSeconds && sample.ahead > static_cast<double>(floor());
+    const double fixed = is_fixed ? std::min(fastest_, sample.waited) : 0;
+    return std::min(fixed + (sample.waited - fixed) * amount / sample.ahead, std::max(sample.waited, target));
   };
   return kWindowGrowth * std::min(scale(samples_[0]), scale(samples_[1]));
 }
@@ -48,8 +53,10 @@ void WriteWindow::OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns)
   }
 
   const double target = TargetSeconds();
-  const int64_t fits =
-      std::max(floor(), static_cast<int64_t>(ahead * std::min(kWindowGrowth, 1 + (target - waited) / took)));
+  // What is on its way over a long link waits for nothing, so only the excess of the wait is taken off.
+  const double factor =
+      waited > target ? 1 - (waited - target) / took : target / std::max(waited, kTargetSeconds / kWindowGrowth);
+  const int64_t fits = std::max(floor(), static_cast<int64_t>(ahead * factor));
   if (waited > target) {
     limit_ = std::min(limit_, fits);
     // If it is the fixed cost that has risen, smaller batches only lower the rate. So one minimal batch measures it.

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
 #include "quorate/status.h"
+#include "quorum/writes/call_rules.h"
 
 namespace quorate::quorum {
 namespace {
@@ -206,8 +207,11 @@ Instant Admission::HoldEnd(absl::Duration hold) const {
 
 // Of the held proposal with the earliest deadline. Before an overload, the backlog may be gone in a moment.
 Instant Admission::LastChance() const {
-  return LastStart(proposals_.most_urgent(),
-                   has_problem() ? SecondsNeeded({}) : records_.SecondsNeeded(0) + bytes_.SecondsNeeded(0) / 2);
+  const ProposalWaiter& waiter = proposals_.most_urgent();
+  const double needed = has_problem() ? SecondsNeeded({}) : records_.SecondsNeeded(0) + bytes_.SecondsNeeded(0) / 2;
+  // The refusal must reach a remote caller, who would otherwise not know the outcome.
+  const absl::Duration way_back = std::min(kVerdictGrace, (waiter.deadline - waiter.proposed_at) / 2);
+  return std::min(LastStart(waiter, needed), waiter.deadline + -way_back);
 }
 
 void Admission::WatchHeld(Instant now) {

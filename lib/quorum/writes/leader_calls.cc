@@ -293,6 +293,8 @@ void LeaderCaller::OnResult(CallAttempt attempt, SideResult result) {
   if (OutcomeOf(result.status()) == Outcome::kNotApplied) call.refusals += 1 + attempt.joined;
   const bool has_time = call.reserve > absl::ZeroDuration() && ReasonOf(result.status()) == Reason::kDeadlineExceeded;
   if (!has_time && !MayPassForMember(call.kind, result.status())) return Finish(attempt.call, std::move(result));
+  // The leader has appended the write after all, so the repetition that fetches its result gets all the time.
+  if (has_time && OutcomeOf(result.status()) == Outcome::kUnknown) call.reserve = absl::ZeroDuration();
   if (attempt.number < call.attempts || unsent_.contains(attempt.call)) return;
   LeaveWire(call);
   call.last_refusal = result.status();
