@@ -184,6 +184,26 @@ class Rounds:
         print(f"{count} rounds, {installs} checkpoints installed: {rows} acknowledged, and every member has each once")
 
 
+def overflow_the_stack(members: Members) -> None:
+    """SQLite before 3.43 crashes on this search. That may end each leader that tries it, but no member replays it."""
+    members.start(*IDS)
+    answer = Client(members, *IDS).ask("CREATE VIRTUAL TABLE words USING fts5 (a); INSERT INTO words VALUES ('a')")
+    require(not answer, f"creating the index gives {answer}")
+    searcher = Client(members, *IDS).process
+    searcher.stdin.write(f"DELETE FROM words WHERE words MATCH 'a{' NOT b' * 200_000}'\n")
+    searcher.stdin.close()
+    processes = [searcher, *members.processes.values()]
+    wait_until("the search ends", lambda: any(process.poll() is not None for process in processes))
+    searcher.kill()
+    searcher.wait()
+    members.kill(*IDS)
+    members.start(*IDS)
+    answer = Client(members, *IDS).ask("INSERT INTO words VALUES ('c'); SELECT count(*) FROM words")
+    require(answer == ["2"], f"the next write gives {answer}")
+    members.require_running()
+    members.stop(*IDS)
+
+
 def mix_sqlite(members: Members, library: str) -> None:
     members.other_sqlite = library
     members.start(*IDS)
@@ -203,6 +223,7 @@ def main() -> None:
     with three_nodes(options.example, {}, Members) as members:
         members.start(*IDS)
         Rounds(members, random.Random(options.seed)).run(options.rounds)
+        overflow_the_stack(members)
         if options.other_sqlite:
             mix_sqlite(members, options.other_sqlite)
 
