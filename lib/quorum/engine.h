@@ -117,8 +117,12 @@ class Engine final {
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
   Trials& trials() { return calls_.trials(); }
-  [[nodiscard]] Tenancy& tenancy() const { return context_.tenancy; }   // any thread
-  void NoteWork(int64_t nanos) { calls_.admission().NoteWork(nanos); }  // from the apply thread
+  [[nodiscard]] Tenancy& tenancy() const { return context_.tenancy; }  // any thread
+  // From the apply thread. The state machine's next call takes `call_records`.
+  void NoteWork(int64_t nanos, size_t call_records) {
+    calls_.admission().NoteWork(nanos);
+    feed_.NoteCallSize(call_records);
+  }
   // Before Start: as SnapshotSchedule::ScaleWithState.
   void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }
 

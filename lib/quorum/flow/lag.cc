@@ -180,12 +180,13 @@ void Lag::WatchFollowers(Instant now) {
   size_t caught_up = 1;
   NodeId slow_voter = kNoNode;
   std::map<ReplicaKey, Review> reviews;
-  awaited_ = kNoNode;
+  // A majority that stayed a second behind would fail its own callers, so the throttle lasts until it has closed up.
+  const absl::Duration lag_max = std::exchange(awaited_, kNoNode) == kNoNode ? kCaughtUpLag : raft::kBusyLag;
   for (const raft::ReplicaProgress& replica : replicas) {
     const bool votes = std::ranges::any_of(voters, [&](const Voter& voter) { return voter.key.Matches(replica.key); });
     const Note* const note = replica.busy ? NoteOf(replica.key) : nullptr;
     // A voter that is down isn't busy, but its log ends.
-    if (votes && (note != nullptr ? LagBy(now, *note) : LagAt(now, replica.durable_end)) <= kCaughtUpLag) {
+    if (votes && (note != nullptr ? LagBy(now, *note) : LagAt(now, replica.durable_end)) <= lag_max) {
       ++caught_up;
     } else if (votes && note != nullptr) {
       slow_voter = replica.key.id;

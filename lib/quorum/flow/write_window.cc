@@ -9,7 +9,7 @@ namespace {
 
 constexpr double kTargetSeconds = 0.25;
 constexpr double kTargetPerFastest = 4;
-// The window grows by at most this factor in a round trip, so a wait may be so much longer than the last one.
+// The window grows by this factor in a round trip, so a wait may be so much longer than the last one.
 constexpr double kWindowGrowth = 2;
 constexpr int64_t kInitialPerFloor = 16;
 
@@ -19,18 +19,20 @@ int64_t WriteWindow::floor() const { return initial_ / kInitialPerFloor; }
 
 double WriteWindow::TargetSeconds() const { return std::max(kTargetSeconds, kTargetPerFastest * fastest_); }
 
-// One stall delays all batches under way, but not those of the next round trip, so the lesser sample counts. The window
-// keeps waits near the target, so a small sample is scaled up no further.
-double WriteWindow::SecondsNeeded(int64_t ahead) const {
-  const auto amount = static_cast<double>(std::max(ahead, floor() / 2));
+// One stall delays all batches under way, but not those of the next round trip, so the lesser sample counts. A backlog
+// that grows by small batches is measured as it grows, so only a large batch scales a sample beyond 250 ms.
+double WriteWindow::SecondsNeeded(int64_t ahead, int64_t batch) const {
   const double target = TargetSeconds();
-  const auto scale = [&](const Sample& sample) {
+  const auto expected = [&](const Sample& sample) {
     // A fixed cost that sets the target doesn't grow with the backlog. A minimal batch can't show how much of it does.
     const bool is_fixed = target > kTargetSeconds && sample.ahead > static_cast<double>(floor());
     const double fixed = is_fixed ? std::min(fastest_, sample.waited) : 0;
-    return std::min(fixed + (sample.waited - fixed) * amount / sample.ahead, std::max(sample.waited, target));
+    const auto scale = [&](int64_t amount) {
+      return fixed + (sample.waited - fixed) * static_cast<double>(std::max(amount, floor() / 2)) / sample.ahead;
+    };
+    return std::min(scale(ahead), std::max({sample.waited, kTargetSeconds, std::min(scale(batch), target)}));
   };
-  return kWindowGrowth * std::min(scale(samples_[0]), scale(samples_[1]));
+  return kWindowGrowth * std::min(expected(samples_[0]), expected(samples_[1]));
 }
 
 // A proposal is never split, so one that exceeds the floor by itself is minimal too.

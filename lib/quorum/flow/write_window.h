@@ -42,8 +42,8 @@ class WriteWindow {
 
   [[nodiscard]] int64_t limit() const { return is_probing_ ? floor() : limit_; }
   [[nodiscard]] absl::Duration target() const { return absl::Seconds(TargetSeconds()); }
-  // The seconds that a write must have left if so much is unapplied with it: twice its expected wait.
-  [[nodiscard]] double SecondsNeeded(int64_t ahead) const;
+  // The seconds that a write must have left if `ahead` is unapplied with its `batch`: twice its expected wait.
+  [[nodiscard]] double SecondsNeeded(int64_t ahead, int64_t batch = 0) const;
 
   [[nodiscard]] Ticket OnAppend(Instant now, int64_t before, int64_t batch) const;
   // `waited_ns` is the part of the batch's time that this window's kind of load can lengthen.

@@ -99,7 +99,8 @@ WriteLoad Admission::Unapplied() const { return {context_.core->log_end().end - 
 // The time until the commit is mostly that of links and disks, which no backlog lengthens, so it counts once.
 double Admission::SecondsNeeded(WriteLoad batch) const {
   const WriteLoad ahead = Unapplied() + batch;
-  return std::max(needed_on_host_, records_.SecondsNeeded(ahead.records) + bytes_.SecondsNeeded(ahead.bytes) / 2);
+  return std::max(needed_on_host_,
+                  records_.SecondsNeeded(ahead.records, batch.records) + bytes_.SecondsNeeded(ahead.bytes) / 2);
 }
 
 // Returns the proposal that follows `batch`, or null. One that lacks the time waits for a shorter backlog. In a lasting

@@ -1,6 +1,7 @@
 #include "quorum/writes/write_inbox.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "quorum/writes/write_session.h"
@@ -8,10 +9,12 @@
 namespace quorate::quorum {
 
 bool WriteInbox::Put(CalledWrite&& write) {
+  size_t bytes = 0;
+  for (const std::string& record : write.proposal.records) bytes += record.size();
   const MutexLock lock(mutex_);
   // An empty inbox owns no memory, because a host has one for each group.
   if (writes_.empty()) writes_.reserve(last_count_);
-  bytes_ += write.bytes;
+  bytes_ += bytes;
   first_deadline_ = std::min(first_deadline_, write.deadline);
   writes_.push_back(std::move(write));
   has_writes_.store(true, std::memory_order_release);

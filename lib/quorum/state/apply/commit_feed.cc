@@ -57,10 +57,20 @@ void CommitFeed::FeedSink(bool is_awaited) {
       if (may_read && context_.turns.Take(Work::kReplay)) ReadCommittedFromLog();
       break;
     }
+    if (context_.tenancy.sharing().threads) CutToOneCall(batches);
     HandOut(std::move(batches), context_.core->high_watermark());
   }
   if (!replays_) EndReplay();
   if (handed_out_bytes_ >= bytes_at_trim_ + kTailStepBytes) TrimTail();
+}
+
+// A replica that has fallen behind would otherwise keep one of its host's threads for its whole backlog, and the
+// groups that the host leads would wait for seconds.
+void CommitFeed::CutToOneCall(std::vector<Batch>& batches) const {
+  const size_t records_max = call_records_.load(std::memory_order_relaxed);
+  auto end = batches.begin();
+  for (size_t records = 0; end != batches.end() && records < records_max; ++end) records += end->record_count();
+  batches.erase(end, batches.end());
 }
 
 // The tail cache keeps what a fetching replica lacks, and one step more, which a new leader would need for the others.

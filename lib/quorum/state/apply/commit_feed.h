@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -33,6 +34,8 @@ class CommitFeed {
         proposals_(proposals),
         on_log_replaced_(std::move(on_log_replaced)) {}
 
+  // The state machine takes so many records in one call. Any thread may say so.
+  void NoteCallSize(size_t records) { call_records_.store(records, std::memory_order_relaxed); }
   // For a sink that wakes a thread for each chunk. In a row of small commits, a follower then passes several at once.
   void SpareWakeUps() { spares_wake_ups_ = true; }
   // `is_awaited`: a write or a read at this member waits for the state machine.
@@ -79,6 +82,7 @@ class CommitFeed {
   [[nodiscard]] Instant ApplyStallDeadline() const;
   [[nodiscard]] bool MayRest() const;
   void TrimTail();
+  void CutToOneCall(std::vector<Batch>& batches) const;
   [[nodiscard]] bool IsRationed() const;
   void EndReplay();
   // Passes on the batches that end at or below `committed`, which is the high watermark at the time of the read.
@@ -115,6 +119,7 @@ class CommitFeed {
   bool loads_checkpoint_ = false;
   std::optional<LogPosition> load_;  // the snapshot to load next
 
+  std::atomic<size_t> call_records_{SIZE_MAX};
   bool spares_wake_ups_ = false;
   Instant handed_out_at_;
   Instant rest_ends_at_ = Instant::Infinite();
