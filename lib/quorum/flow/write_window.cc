@@ -35,9 +35,10 @@ double WriteWindow::SecondsNeeded(int64_t ahead, int64_t batch) const {
   return kWindowGrowth * std::min(expected(samples_[0]), expected(samples_[1]));
 }
 
-// A proposal is never split, so one that exceeds the floor by itself is minimal too.
+// A proposal is never split, so one that exceeds the floor by itself may be minimal too. One that waits behind another
+// isn't, because it would count the fixed cost twice.
 WriteWindow::Ticket WriteWindow::OnAppend(Instant now, int64_t before, int64_t batch) const {
-  return {now, before + batch, has_fixed_cost_ && before + (limit() <= floor() ? 1 : batch) <= floor()};
+  return {now, before + batch, has_fixed_cost_ && before == 0 && std::min(limit(), batch) <= floor()};
 }
 
 void WriteWindow::OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns) {

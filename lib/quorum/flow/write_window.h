@@ -40,7 +40,7 @@ class WriteWindow {
   // `has_fixed_cost`: even the smallest batch may be slow, as on a long link or with a database's commit.
   WriteWindow(int64_t initial, bool has_fixed_cost) : initial_(initial), has_fixed_cost_(has_fixed_cost) {}
 
-  [[nodiscard]] int64_t limit() const { return is_probing_ ? floor() : limit_; }
+  [[nodiscard]] int64_t limit() const { return is_probing_ ? 1 : limit_; }
   [[nodiscard]] absl::Duration target() const { return absl::Seconds(TargetSeconds()); }
   // The seconds that a write must have left if `ahead` is unapplied with its `batch`: twice its expected wait.
   [[nodiscard]] double SecondsNeeded(int64_t ahead, int64_t batch = 0) const;
