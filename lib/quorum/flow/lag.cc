@@ -33,7 +33,8 @@ void Lag::AfterEvents(const CatchUp& catch_up) {
   const raft::EngineCore& core = *context_.core;
   const bool works = feed_.finished() < core.high_watermark();
   if (works != is_working_ || feed_.reached() != measured_end_) MeasureWork(works);
-  own_wait_ = catch_up.LastingLag();
+  // The round under way may be one slow record, so it counts only after another slow one.
+  own_wait_ = catch_up.LastingLag() < raft::kBusyLag ? catch_up.LastingLag() : catch_up.Lag();
   is_ready_ = catch_up.has_state() && catch_up.is_done();
   if (std::exchange(epoch_, core.epoch()) != core.epoch()) {
     sent_ = {};
@@ -180,8 +181,8 @@ void Lag::WatchFollowers(Instant now) {
   size_t caught_up = 1;
   NodeId slow_voter = kNoNode;
   std::map<ReplicaKey, Review> reviews;
-  // A majority that stayed a second behind would fail its own callers, so the throttle lasts until it has closed up.
-  const absl::Duration lag_max = std::exchange(awaited_, kNoNode) == kNoNode ? kCaughtUpLag : raft::kBusyLag;
+  // A majority that got a second behind would fail its own callers, so the throttle begins before that.
+  const absl::Duration lag_max = std::exchange(awaited_, kNoNode) == kNoNode ? raft::kSlowLag : raft::kBusyLag;
   for (const raft::ReplicaProgress& replica : replicas) {
     const bool votes = std::ranges::any_of(voters, [&](const Voter& voter) { return voter.key.Matches(replica.key); });
     const Note* const note = replica.busy ? NoteOf(replica.key) : nullptr;

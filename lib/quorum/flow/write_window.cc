@@ -32,7 +32,11 @@ double WriteWindow::SecondsNeeded(int64_t ahead, int64_t batch) const {
     };
     return std::min(scale(ahead), std::max({sample.waited, kTargetSeconds, std::min(scale(batch), target)}));
   };
-  return kWindowGrowth * std::min(expected(samples_[0]), expected(samples_[1]));
+  const double older = expected(samples_[0]);
+  const double newer = expected(samples_[1]);
+  // Two slow round trips are no stall, and the window has failed to shorten them.
+  const bool is_lasting = std::min(samples_[0].waited, samples_[1].waited) > target;
+  return kWindowGrowth * (is_lasting ? std::max(older, newer) : std::min(older, newer));
 }
 
 // A proposal is never split, so one that exceeds the floor by itself may be minimal too. One that waits behind another

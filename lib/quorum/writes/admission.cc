@@ -7,6 +7,7 @@
 #include "base/problem_kinds.h"
 #include "quorate/status.h"
 #include "quorum/writes/call_rules.h"
+#include "raft/apply_backlog.h"
 
 namespace quorate::quorum {
 namespace {
@@ -177,7 +178,13 @@ void Admission::FinishBatches() {
   auto batch = batches_.begin();
   for (; committed_ > 0 && batch->end <= applied_; ++batch, --committed_) {
     open_ = open_ - batch->load;
-    records_.OnFinish(now, batch->records, now.nanos() - batch->records.at.nanos() - batch->commit_ns);
+    int64_t waited_ns = now.nanos() - batch->records.at.nanos() - batch->commit_ns;
+    if (shared != nullptr && batch->records.is_minimal) {
+      // A long wait for a host's thread would pass for a fixed cost, and widen this window.
+      const absl::Duration needed = absl::Seconds(shared->Read(now).seconds_needed);
+      if (needed > raft::kBusyLag) waited_ns -= std::min(waited_ns, absl::ToInt64Nanoseconds(needed / 2));
+    }
+    records_.OnFinish(now, batch->records, waited_ns);
     bytes_.OnFinish(now, batch->bytes, batch->commit_ns);
     if (shared != nullptr) shared->OnFinish(batch->shared);
     standing_since_ = std::min(standing_since_, now);

@@ -113,7 +113,9 @@ class LoadScene {
         .change_voter = [&] { return MoveFrom(hosts[2]); },
         .trace = trial_.trace,
         .timer = &world_.timer,
-        .per_write = per_record / std::min(world_.group_count(), kApplyThreads)};
+        .per_write = per_record / std::min(world_.group_count(), kApplyThreads),
+        // A quiet group sees too few of its own waits to foresee the next (docs/manual/known-issues.md).
+        .unknown_percent_max = world_.group_count() == 1 ? 5 : 20};
     Expect(trial.Run(pattern));
   }
 
