@@ -7,7 +7,6 @@
 #include "base/problem_kinds.h"
 #include "quorate/status.h"
 #include "quorum/writes/call_rules.h"
-#include "raft/apply_backlog.h"
 
 namespace quorate::quorum {
 namespace {
@@ -179,11 +178,9 @@ void Admission::FinishBatches() {
   for (; committed_ > 0 && batch->end <= applied_; ++batch, --committed_) {
     open_ = open_ - batch->load;
     int64_t waited_ns = now.nanos() - batch->records.at.nanos() - batch->commit_ns;
-    if (shared != nullptr && batch->records.is_minimal) {
-      // A long wait for a host's thread would pass for a fixed cost, and widen this window.
-      const absl::Duration needed = absl::Seconds(shared->Read(now).seconds_needed);
-      if (needed > raft::kBusyLag) waited_ns -= std::min(waited_ns, absl::ToInt64Nanoseconds(needed / 2));
-    }
+    // The wait for a host's thread would pass for a fixed cost, and widen the window that holds the queue back.
+    if (shared != nullptr && batch->records.is_minimal && proposals_.has_held())
+      waited_ns -= std::min(waited_ns, static_cast<int64_t>(shared->Read(now).seconds_needed / 2 * 1e9));
     records_.OnFinish(now, batch->records, waited_ns);
     bytes_.OnFinish(now, batch->bytes, batch->commit_ns);
     if (shared != nullptr) shared->OnFinish(batch->shared);
