@@ -99,7 +99,8 @@ WriteLoad Admission::Unapplied() const { return {context_.core->log_end().end - 
 // The time until the commit is mostly that of links and disks, which no backlog lengthens, so it counts once.
 double Admission::SecondsNeeded(WriteLoad batch) const {
   const WriteLoad ahead = Unapplied() + batch;
-  return std::max(needed_on_host_, records_.SecondsNeeded(ahead.records) + bytes_.SecondsNeeded(ahead.bytes) / 2);
+  return std::max(needed_on_host_,
+                  records_.SecondsNeeded(ahead.records, batch.records) + bytes_.SecondsNeeded(ahead.bytes) / 2);
 }
 
 // Returns the proposal that follows `batch`, or null. One that lacks the time waits for a shorter backlog. In a lasting
@@ -176,7 +177,11 @@ void Admission::FinishBatches() {
   auto batch = batches_.begin();
   for (; committed_ > 0 && batch->end <= applied_; ++batch, --committed_) {
     open_ = open_ - batch->load;
-    records_.OnFinish(now, batch->records, now.nanos() - batch->records.at.nanos() - batch->commit_ns);
+    int64_t waited_ns = now.nanos() - batch->records.at.nanos() - batch->commit_ns;
+    // The wait for a host's thread would pass for a fixed cost, and widen the window that holds the queue back.
+    if (shared != nullptr && batch->records.is_minimal && proposals_.has_held())
+      waited_ns -= std::min(waited_ns, static_cast<int64_t>(shared->Read(now).seconds_needed / 2 * 1e9));
+    records_.OnFinish(now, batch->records, waited_ns);
     bytes_.OnFinish(now, batch->bytes, batch->commit_ns);
     if (shared != nullptr) shared->OnFinish(batch->shared);
     standing_since_ = std::min(standing_since_, now);
