@@ -25,7 +25,6 @@ namespace {
 // How long Shutdown waits silently, beyond its deadline, for a call of the host's code to return.
 constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
 constexpr absl::Duration kProbePeriod = absl::Seconds(1);
-constexpr absl::Duration kRoomPeriod = absl::Milliseconds(100);
 // A backup's timeout is sized for its copy, and is far too long to wait for a leader.
 constexpr absl::Duration kBackupBarrierMax = absl::Seconds(30);
 // The quorum lacks a replica for as long as a copy waits for its comparison.
@@ -184,7 +183,9 @@ absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
       });
     });
   };
-  engine_->RunOnStrand([this, shorten, check_room] { engine_->programs().SetProgram(&program_, shorten, check_room); });
+  engine_->RunOnStrand([this, shorten, check_room] {
+    engine_->programs().SetProgram(&program_, shorten, check_room, [this] { PostInOrder([this] { MeasureRoom(); }); });
+  });
   if (end.ok() && digests_.HasDatabaseDigest())
     engine_->RunOnStrand([this] { engine_->routine_comparisons().Enable(); });
   if (end.ok() && *end == Offset(0)) soundness_.Replaced(Offset(0));

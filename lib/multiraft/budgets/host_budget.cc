@@ -18,6 +18,7 @@ constexpr absl::Duration kTurnPatience = absl::Seconds(3);
 // An application's Checkpoint shows no progress, however large the database is.
 constexpr absl::Duration kCheckpointPatience = absl::Minutes(5);
 constexpr absl::Duration kIdleCheckpointPatience = absl::Seconds(10);
+constexpr absl::Duration kLargeTrialPatience = absl::Minutes(1);
 constexpr absl::Duration kScrubPatience = absl::Hours(1);
 constexpr absl::Duration kComparisonPatience = absl::Minutes(10);
 constexpr uint64_t kAppendsAtOnce = 4;  // so that a group with a busy strand holds nobody up
@@ -41,15 +42,16 @@ HostBudget::HostBudget(const Parts& parts)
       checkpoints_(&work_, {[this] { return CopiesAtOnce(Work::kCheckpoint); }, nullptr, kCheckpointPatience}),
       downloads_(&work_, {[this] { return is_full() ? 0 : CopiesAtOnce(Work::kDownload); }}),
       appends_(&work_, {[this] { return HasRoomInWindow() ? kAppendsAtOnce : 0; }, nullptr, kBudgetTick}),
+      large_trials_(&work_, {[] { return uint64_t{1}; }, nullptr, kLargeTrialPatience}),
       scrubs_(&work_, {[] { return uint64_t{1}; }, nullptr, kScrubPatience}),
       // Each takes a reader thread on all hosts of its group, and those are there for queries.
       comparisons_(&work_, {[] { return uint64_t{1}; }, nullptr, kComparisonPatience}),
       awaited_comparisons_(&work_, {[] { return uint64_t{2}; }, nullptr, kComparisonPatience}),
       throttle_(options_.snapshot_bytes_per_second) {}
 
-std::array<Turns*, 9> HostBudget::AllTurns() {
-  return {&records_, &replays_, &snapshots_,   &checkpoints_,        &downloads_,
-          &appends_, &scrubs_,  &comparisons_, &awaited_comparisons_};
+std::array<Turns*, 10> HostBudget::AllTurns() {
+  return {&records_, &replays_,      &snapshots_, &checkpoints_, &downloads_,
+          &appends_, &large_trials_, &scrubs_,    &comparisons_, &awaited_comparisons_};
 }
 
 void HostBudget::Start() {

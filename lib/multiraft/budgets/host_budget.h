@@ -73,7 +73,7 @@ class HostBudget final : public quorum::HostResources {
 
  private:
   Turns& TurnsOf(quorum::Work work) { return *by_work_[static_cast<size_t>(work)]; }
-  std::array<Turns*, 9> AllTurns();
+  std::array<Turns*, 10> AllTurns();
   [[nodiscard]] uint64_t CopiesAtOnce(quorum::Work work) const;
   bool HasRoomInWindow();
   void Tick();
@@ -99,12 +99,13 @@ class HostBudget final : public quorum::HostResources {
   Turns checkpoints_;
   Turns downloads_;
   Turns appends_;
+  Turns large_trials_;
   Turns scrubs_;
   Turns comparisons_;
   Turns awaited_comparisons_;
   const std::array<Turns*, quorum::kWorkKinds> by_work_ = {
-      &records_,   &records_, &replays_, &replays_,     &snapshots_,          &checkpoints_,
-      &downloads_, &appends_, &scrubs_,  &comparisons_, &awaited_comparisons_};
+      &records_,   &records_, &replays_,      &replays_, &snapshots_,   &checkpoints_,
+      &downloads_, &appends_, &large_trials_, &scrubs_,  &comparisons_, &awaited_comparisons_};
 
   uint64_t free_before_checkpoint_ = 0;  // when the checkpoints last moved; `work_` has it
   Instant offer_appends_at_;             // `work_` has it

@@ -32,6 +32,11 @@ std::vector<std::shared_ptr<GroupPort>> Ports::All() const {
   return all;
 }
 
+size_t Ports::size() const {
+  const MutexLock lock(mutex_);
+  return ports_.size();
+}
+
 absl::Status Ports::Add(const std::shared_ptr<GroupPort>& port) {
   const MutexLock lock(mutex_);
   if (closed_.ok()) ports_[port->group()] = port;

@@ -38,6 +38,7 @@ class Ports {
  public:
   [[nodiscard]] std::shared_ptr<GroupPort> Find(const ClusterId& group) const;
   [[nodiscard]] std::vector<std::shared_ptr<GroupPort>> All() const;  // by group id
+  [[nodiscard]] size_t size() const;
   // Fails with the argument of Close.
   absl::Status Add(const std::shared_ptr<GroupPort>& port);
   void Remove(const GroupPort& port);
@@ -116,6 +117,8 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   // A host has thousands of idle groups.
   [[nodiscard]] absl::Duration IdlePeriod(absl::Duration /*alone*/) const override { return absl::Minutes(1); }
   void Measure(absl::FunctionRef<void(quorum::QuorumMetrics&)> note) override { note(*ports_.metrics); }
+  [[nodiscard]] uint64_t CountGroups() const override { return ports_.size(); }
+  [[nodiscard]] uint64_t CountHosts() const override { return 1 + ports_.links->Describe().size(); }
   [[nodiscard]] int16_t LevelOfHosts() const override { return ports_.links->LevelOfAll(); }
   void AwaitTurn(NodeId peer, absl::AnyInvocable<void(Turn) &&> go) override;
   [[nodiscard]] bool IsUp(NodeId peer, bool /*is_connected*/) const override { return !IsHostDown(peer); }

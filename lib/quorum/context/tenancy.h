@@ -78,6 +78,9 @@ class Tenancy {
   [[nodiscard]] virtual Instant Stretch(Instant now, Instant deadline) const = 0;
   // Whether many of the host's groups are committing at once.
   [[nodiscard]] virtual bool is_crowded() const = 0;
+  // The open groups of this host, and the hosts that it knows, itself included. They write to the same disks.
+  [[nodiscard]] virtual uint64_t CountGroups() const = 0;
+  [[nodiscard]] virtual uint64_t CountHosts() const = 0;
   // The highest level that all hosts know. The group may move to any of them.
   [[nodiscard]] virtual int16_t LevelOfHosts() const = 0;
   // `go` runs on any thread, but not after the engine has stopped its transport.

@@ -13,11 +13,15 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "quorate/client_session.h"
 #include "quorate/environment.h"
 #include "quorate/types.h"
 
 namespace quorate::quorum {
+
+// A database's room is measured at most so often.
+inline constexpr absl::Duration kRoomPeriod = absl::Milliseconds(100);
 
 // Only its atomic fields change once the apply thread has it.
 struct TrialOrder {

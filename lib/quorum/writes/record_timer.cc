@@ -22,7 +22,9 @@ constexpr absl::Duration kPauseAfterTimerFailure = absl::Seconds(1);
 constexpr absl::Duration kTimerWaitMax = absl::Milliseconds(250);
 // Many timers may share a time and need several records. So many take over ten seconds.
 constexpr int kTimerRepetitionsMax = 1000;
-constexpr int kTimeoutDoublingsMax = 8;
+constexpr int kTimeoutDoublingsMax = 5;
+// No write passes a trial, so a timer that never ends gets only a tenth of the time.
+constexpr int kPausePerStoppedTrial = 9;
 constexpr int64_t kLogTimeLeadMaxMs = 60'000;
 
 bool IsSameTimer(const NextRecord& a, const NextRecord& b) {
@@ -64,6 +66,11 @@ void RecordTimer::Take(NextRecord next) {
   if (next.ok()) {
     if (!next->has_value()) repetitions_ = 0;
     if (next->has_value()) next_ = std::make_unique<ScheduledRecord>(**std::move(next));
+    // The endless timer is gone, and the next one needn't wait out its pause.
+    if (long_failures_ > 0 && (next_ == nullptr || next_->time != written_for_)) {
+      long_failures_ = 0;
+      paused_until_ = Instant();
+    }
     if (next_ == nullptr || failure_ == Failure::kAsking) NoteFailure(Failure::kNone);
   } else {
     NoteFailure(Failure::kAsking, next.status());
@@ -115,14 +122,15 @@ void RecordTimer::Write() {
   next_.reset();
   // No caller can choose a longer timeout for a record whose trial needs one.
   proposal.timeout *= 1 << long_failures_;
-  auto done = [this, epoch = leads_in_,
-               long_from = context_.Now() + proposal.timeout / 2](absl::StatusOr<Proposed> written) {
+  auto done = [this, epoch = leads_in_, began = context_.Now(),
+               timeout = proposal.timeout](absl::StatusOr<Proposed> written) {
     HeedRefusal(&written);
-    context_.RunUnlessStopped([this, epoch, long_from, result = written.status()] {
+    context_.RunUnlessStopped([this, epoch, began, timeout, result = written.status()] {
+      const absl::Duration took = context_.Now() - began;
+      const bool was_stopped = ReasonOf(result) == Reason::kRefused && took >= timeout / 2;
       if (result.ok()) long_failures_ = 0;
-      if (ReasonOf(result) == Reason::kRefused && context_.Now() >= long_from)
-        long_failures_ = std::min(long_failures_ + 1, kTimeoutDoublingsMax);
-      if (epoch == leads_in_) OnWritten(result);
+      if (was_stopped) long_failures_ = std::min(long_failures_ + 1, kTimeoutDoublingsMax);
+      if (epoch == leads_in_) OnWritten(result, was_stopped ? kPausePerStoppedTrial * took : kPauseAfterTimerFailure);
     });
   };
   // The core notes a new host version in its next turn, and holds the proposal until then.
@@ -130,7 +138,7 @@ void RecordTimer::Write() {
   calls_.Propose(std::move(proposal), std::move(done), /*skips_queue=*/true);
 }
 
-void RecordTimer::OnWritten(const absl::Status& result) {
+void RecordTimer::OnWritten(const absl::Status& result, absl::Duration pause_after_failure) {
   is_writing_ = false;
   if (result.ok() && repetitions_ < kTimerRepetitionsMax) NoteFailure(Failure::kNone);
   if (result.ok() && repetitions_ == kTimerRepetitionsMax) {
@@ -141,7 +149,7 @@ void RecordTimer::OnWritten(const absl::Status& result) {
   // An error that can pass, such as a full disk, has a problem of its own.
   if (!result.ok() && RetryConditionOf(result) == RetryCondition::kNone) NoteFailure(Failure::kWriting, result);
   // What the state machine has reported meanwhile may precede the record.
-  AskAgainAfter(result.ok() ? kPauseAfterScheduledRecord : kPauseAfterTimerFailure);
+  AskAgainAfter(result.ok() ? kPauseAfterScheduledRecord : pause_after_failure);
 }
 
 void RecordTimer::AskAgainAfter(absl::Duration pause) {

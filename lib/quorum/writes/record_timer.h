@@ -53,7 +53,7 @@ class RecordTimer {
   void Take(NextRecord next);
   void Look(Instant now);
   void Write();
-  void OnWritten(const absl::Status& result);
+  void OnWritten(const absl::Status& result, absl::Duration pause_after_failure);
   void AskAgainAfter(absl::Duration pause);
   void NoteFailure(Failure failure, const absl::Status& cause = {});
 

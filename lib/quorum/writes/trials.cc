@@ -14,16 +14,20 @@ namespace {
 
 // The write-ahead log and the database each take the changes, and a third is left for the quorum's log.
 constexpr uint64_t kRoomPerTrialByte = 3;
+constexpr uint64_t kOrdinaryTrialsPerRoom = 16;
+constexpr absl::Duration kRoomLife = absl::Seconds(5);
+// A voter that hangs must not stop the others' large writes. Its last measurement then counts.
+constexpr absl::Duration kWaitForRoomMax = absl::Seconds(1);
 // One voter with a full disk must not stop the small writes that the majority can take.
 constexpr uint64_t kTrialBytesMin = 1u << 20;
 // A trial stops early enough that its caller hears why, instead of only that the deadline has passed.
 constexpr absl::Duration kTrialWayBackMax = absl::Seconds(1);
 constexpr absl::Duration kTrialLookPeriod = absl::Milliseconds(100);
 
-TrialOrder::Entry TrialEntryOf(const ProposalWaiter& waiter, Instant now, uint64_t room) {
+TrialOrder::Entry TrialEntryOf(const ProposalWaiter& waiter, Instant now, uint64_t bytes_max) {
   TrialOrder::Entry entry{.offsets = waiter.record_count};
   entry.stop_at = waiter.deadline + -std::min((waiter.deadline - now) / 10, kTrialWayBackMax);
-  entry.bytes_max = waiter.frees_space ? UINT64_MAX : std::max(room / kRoomPerTrialByte, kTrialBytesMin);
+  entry.bytes_max = waiter.frees_space ? UINT64_MAX : bytes_max;
   if (!waiter.in_session) {
     entry.records = waiter.records;
   } else if (!waiter.opens_session) {
@@ -36,10 +40,38 @@ TrialOrder::Entry TrialEntryOf(const ProposalWaiter& waiter, Instant now, uint64
 
 }  // namespace
 
-bool Trials::TakeLackOfRoom() { return std::exchange(has_lacked_room_, false); }
+bool Trials::TakeWishForRoom() { return std::exchange(wishes_room_, false); }
+
+// Each group has one batch under way, and each host one large one.
+uint64_t Trials::BytesAllowed() const {
+  const uint64_t groups = std::max<uint64_t>(context_.tenancy.CountGroups(), 1);
+  uint64_t shares = std::max(kOrdinaryTrialsPerRoom, 2 * groups);
+  if (large_ == Large::kGranted) {
+    shares = std::min(groups, context_.tenancy.CountHosts());
+  } else if (room_.as_of < context_.Now() + -kRoomLife) {
+    return kTrialBytesMin;
+  }
+  return std::max(room_.bytes / kRoomPerTrialByte / shares, kTrialBytesMin);
+}
+
+void Trials::PrepareLargeTrial() {
+  if (order_ == nullptr && proposals_.tried().empty() && !proposals_.has_queued()) large_ = Large::kUnwanted;
+  if (large_ == Large::kUnwanted) return context_.turns.End(Work::kLargeTrial);
+  const Instant now = context_.Now();
+  if (large_ == Large::kAwaitsTurn && context_.turns.Take(Work::kLargeTrial)) {
+    large_ = Large::kAwaitsRoom;
+    wishes_room_ = true;
+    wished_at_ = now;
+  }
+  if (large_ == Large::kAwaitsRoom && (room_.as_of >= wished_at_ || now >= wished_at_ + kWaitForRoomMax))
+    large_ = Large::kGranted;
+}
+
+Instant Trials::NextDeadline() const { return large_ == Large::kAwaitsRoom ? wished_at_ + kWaitForRoomMax : look_at_; }
 
 bool Trials::MustWait() const {
   if (order_ != nullptr && stage_ == Stage::kRunning) return true;
+  if (large_ == Large::kAwaitsTurn || large_ == Large::kAwaitsRoom) return true;
   const raft::EngineCore& core = *context_.core;
   return applied_end_ < core.log_end().end || (lacks_key_ && core.level().latest >= kDatabaseKeyLevel);
 }
@@ -74,8 +106,9 @@ void Trials::Begin(int64_t stamp_ms) {
   last_stop_at_ = began_at_ = context_.Now();
   look_at_ = began_at_ + kTrialLookPeriod;
   pace_ = TrialPace::kOnTime;
+  const uint64_t bytes_max = BytesAllowed();
   for (const ProposalWaiterPtr& waiter : proposals_.tried()) {
-    order_->proposals.push_back(TrialEntryOf(*waiter, began_at_, room_));
+    order_->proposals.push_back(TrialEntryOf(*waiter, began_at_, bytes_max));
     last_stop_at_ = std::max(last_stop_at_, waiter->deadline);
   }
   context_.sink->Try(order_, [this, order = order_](TrialVerdict verdict) {
@@ -96,9 +129,10 @@ void Trials::OnVerdict(const TrialVerdict& verdict) {
   pace_ = TrialPace::kNone;
   const ProposalWaiterPtr failed = proposals_.tried()[passed_];
   const bool lacks_room = absl::IsResourceExhausted(verdict.failure);
-  has_lacked_room_ |= lacks_room;
+  const bool needs_large = lacks_room && passed_ == 0 && large_ != Large::kGranted;
+  if (passed_ == 0) large_ = needs_large ? Large::kAwaitsTurn : Large::kUnwanted;
   // The earlier proposals may have taken the room.
-  if (!lacks_room || passed_ == 0) failed->left = true;
+  if (!lacks_room || (passed_ == 0 && !needs_large)) failed->left = true;
   proposals_.RequeueTried(passed_);
   if (failed->left) failed->Complete(ErrorOf(verdict, *failed));
 }
@@ -119,14 +153,19 @@ absl::Status Trials::ErrorOf(const TrialVerdict& verdict, const ProposalWaiter& 
 
 void Trials::AfterEvents(Offset applied_end) {
   applied_end_ = applied_end;
-  if (order_ == nullptr) return;
+  if (order_ != nullptr) FollowOrder();
+  if (is_enabled_) PrepareLargeTrial();
+}
+
+void Trials::FollowOrder() {
   const raft::EngineCore& core = *context_.core;
   if (core.role() != ReplicaRole::kLeader || core.epoch() != order_->begin.epoch) return End();
   if (stage_ == Stage::kRunning) return WatchRunning();
-  if (applied_end > order_->begin.end) {
+  if (applied_end_ > order_->begin.end) {
     // The records at those offsets have committed the trial, or undone it.
     order_.reset();
     pace_ = TrialPace::kNone;
+    large_ = Large::kUnwanted;
   } else if (core.log_end().end == order_->begin.end && proposals_.tried().empty()) {
     End();  // the core has refused the batch
   }

@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <vector>
 
 #include "absl/strings/match.h"
+#include "base/awaited.h"
 #include "quorate/blocking.h"
 #include "quorate/quorum_host.h"
 #include "service/databases/sql_replica.h"
@@ -59,6 +61,49 @@ TEST_CASE("A host's group tries its records, and names a replica whose rows diff
     return std::ranges::count(hosts[3]->node->Describe().problems, "replica_unsound", &HealthProblem::kind) > 0;
   };
   CHECK(testing::WaitUntil(is_named, absl::Minutes(1)));
+}
+
+TEST_CASE("The trials of a host's groups share the room of its disk") {
+  struct Cramped final : SqlReplica {
+    using SqlReplica::SqlReplica;
+    uint64_t MeasureDatabaseRoom() override { return 36'000'000; }
+  };
+  const testing::TempDir root;
+  const std::vector<int> ports = testing::FreePorts(3);
+  const std::string members =
+      absl::StrCat("1@127.0.0.1:", ports[0], " 2@127.0.0.1:", ports[1], " 3@127.0.0.1:", ports[2]);
+  std::vector<std::unique_ptr<Cramped>> replicas;
+  std::vector<std::unique_ptr<QuorumHost>> hosts;
+  std::vector<std::unique_ptr<QuorumNode>> nodes;
+  constexpr size_t kGroups = 4;
+  for (const int id : {1, 2, 3}) {
+    QuorumHostOptions options;
+    options.cluster_name = "hosts";
+    options.members = members;
+    options.id = NodeId(id);
+    options.storage = {.path = root / absl::StrCat(id), .segment_bytes = 1u << 20};
+    QuorumHost& host = *hosts.emplace_back(QuorumHost::Open(options).value());
+    for (size_t number = 0; number < kGroups; ++number) {
+      const ClusterId group = ParseClusterId(absl::StrCat("shop-", number)).value();
+      REQUIRE(host.CreateGroup(group, ParseMembers(members).value()).ok());
+      replicas.push_back(std::make_unique<Cramped>(
+          SqliteOptions{.directory = root / absl::StrCat(id, "-", number), .migrations = {"CREATE TABLE t (a)"}}));
+      nodes.push_back(
+          host.OpenGroup({.cluster_id = group}, GroupDependencies{.disk_state_machine = replicas.back().get()})
+              .value());
+    }
+  }
+  const auto write_to_all = [&](int bytes) {
+    std::vector<Awaited<absl::StatusOr<std::string>>> writes(kGroups);
+    for (size_t group = 0; group < kGroups; ++group) {
+      nodes[group]->Write(absl::StrCat("INSERT INTO t VALUES (zeroblob(", bytes, "))"), {.timeout = absl::Minutes(1)},
+                          writes[group].Callback());
+    }
+    return std::ranges::count_if(writes, [](auto& write) { return write.Take().ok(); });
+  };
+  CHECK(write_to_all(3'000'000) == int64_t{kGroups});
+  // One such write would fit, but not one from each host.
+  CHECK(write_to_all(10'000'000) == 0);
 }
 
 TEST_CASE("A host's group adds a column at once, and rebuilds a table when all voters have the room") {

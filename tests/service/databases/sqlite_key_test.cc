@@ -93,6 +93,11 @@ TEST_CASE("From the key on, each change of an ordinary table's rows is hashed") 
     INFO(change);
     CHECK(hashes.insert(hash_of(change)).second);
   }
+  const std::string pairs =
+      "CREATE TABLE p (x, org, usr, PRIMARY KEY (org, usr)) WITHOUT ROWID;;"
+      "INSERT INTO p VALUES (0, 1, 1), (0, 1, 2);;ALTER TABLE p ADD late DEFAULT 7;;";
+  for (const char* change : {"DELETE FROM p WHERE usr = ", "UPDATE p SET usr = 9 WHERE usr = "})
+    CHECK(hash_of(pairs + change + "1") != hash_of(pairs + change + "2"));
   const std::string generated = "CREATE TABLE g (a, b AS (a + 1), c);;INSERT INTO g (a) VALUES ";
   CHECK(hash_of(generated + "(1)") == hash_of(generated + "(2)"));  // or SQLite 3.40 and 3.54 would differ
   CHECK(hash_of("DELETE FROM t", /*has_key=*/false) == 0);

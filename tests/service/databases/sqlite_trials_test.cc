@@ -1,14 +1,17 @@
 // Tests that a leader tries SQL before it logs it, and that members compare the rows that they change.
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "absl/time/clock.h"
 #include "base/awaited.h"
 #include "quorate/blocking.h"
 #include "quorate/test_quorum.h"
@@ -37,14 +40,22 @@ struct TriedReplica final : SqlReplica {
       : SqlReplica({.directory = directory, .migrations = {kTriedTables}}) {
     apply = [this, id](const CommittedRecord& record) {
       ++runs;
+      if (record.data == kEndlessAncestors) ++endless_runs;
       if (record.data == "throw") throw std::runtime_error("a bug");
       if (record.data == "own") return RunSql("INSERT INTO archive VALUES (?, 0)", {id == 3}).status();
       return Run(record.data, record.result);
     };
   }
   uint64_t MeasureDatabaseRoom() override { return std::min(room.load(), SqlReplica::MeasureDatabaseRoom()); }
+  // A row of `archive` that has only `b` is a timer for that text, and its rowid is the time.
+  absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() override {
+    const SqlRows rows = RunSql("SELECT rowid, b FROM archive WHERE a IS NULL").value_or(SqlRows());
+    if (rows.empty()) return std::nullopt;
+    return ScheduledRecord{.time = absl::FromUnixSeconds(rows[0][0].integer()), .data = rows[0][1].text()};
+  }
 
   std::atomic<int> runs = 0;
+  std::atomic<int> endless_runs = 0;
   std::atomic<uint64_t> room = UINT64_MAX;
 };
 
@@ -67,6 +78,9 @@ class TriedQuorum {
   [[nodiscard]] TriedReplica& replica(int id) const { return *quorum->state_machine<TriedReplica>(id); }
   [[nodiscard]] std::string Read(int id, const std::string& text) const {
     return quorum->member(id)->Read([&] { return replica(id).Read(text); }, kTrialTestWait).value();
+  }
+  [[nodiscard]] int CountEndlessRuns() const {
+    return replica(1).endless_runs + replica(2).endless_runs + replica(3).endless_runs;
   }
   [[nodiscard]] bool Reports(int id, const char* kind) const {
     return std::ranges::count(quorum->member(id)->node()->Describe().problems, kind, &HealthProblem::kind) > 0;
@@ -103,6 +117,45 @@ TEST_CASE("A recursion over a cycle is stopped within its write's timeout") {
   // On a loaded machine, the deadline can pass first.
   CHECK((absl::StrContains(status.message(), "endless recursion") || ReasonOf(status) == Reason::kDeadlineExceeded));
   three.CheckGoesOn();
+}
+
+TEST_CASE("An endless write that has shared a proposal isn't tried again in its neighbours' last moments") {
+  const TriedQuorum three;
+  QuorumMember& leader = *three.quorum->member(three.quorum->leader().value());
+  std::vector<Awaited<absl::StatusOr<std::string>>> writes(20);
+  for (size_t i = 0; i < writes.size(); ++i)
+    leader.Write(i == 10 ? kEndlessAncestors : "SELECT 1", {.timeout = absl::Seconds(3)}, writes[i].Callback());
+  for (auto& write : writes) write.Take().IgnoreError();
+  CHECK(three.CountEndlessRuns() <= 1);
+  three.CheckGoesOn();
+}
+
+TEST_CASE("An endless timer pauses for longer than it has run, until it is removed", "[slow]") {
+  const TriedQuorum three;
+  REQUIRE(three.Write(absl::StrCat("INSERT INTO archive (rowid, b) VALUES (1, '", kEndlessAncestors, "')")).ok());
+  const auto is_stopped = [&] {
+    return std::ranges::any_of(std::array{1, 2, 3}, [&](int id) {
+      return std::ranges::any_of(three.quorum->member(id)->Problems(), [](const HealthProblem& problem) {
+        return problem.kind == "timer_failing" && absl::StrContains(problem.message, "endless recursion");
+      });
+    });
+  };
+  REQUIRE(testing::WaitUntil(is_stopped, kTrialTestWait));
+  const int runs = three.CountEndlessRuns();
+  CHECK_FALSE(testing::WaitUntil([&] { return three.CountEndlessRuns() > runs; }, absl::Seconds(2)));
+  REQUIRE(three.Write("DELETE FROM archive;;INSERT INTO archive (rowid, b) VALUES (2, 'DELETE FROM archive')").ok());
+  CHECK(testing::WaitUntil([&] { return three.Read(1, "SELECT count(*) FROM archive") == "0"; }, absl::Seconds(30)));
+}
+
+TEST_CASE("A leader that has been idle asks for the voters' room before a large write", "[slow]") {
+  const TriedQuorum three;
+  const int leader = three.quorum->leader().value();
+  absl::SleepFor(absl::Seconds(5));  // until the leader has stopped asking
+  three.replica(leader % 3 + 1).room = 9'000'000;
+  absl::SleepFor(absl::Seconds(6));  // until its answers are old
+  CHECK_THAT(three.Write("INSERT INTO archive SELECT a, zeroblob(4000) FROM t").ToString(),
+             matchers::Contains("more than 3000000 bytes"));
+  CHECK(three.Write("INSERT INTO archive SELECT a, zeroblob(2000) FROM t").ok());
 }
 
 TEST_CASE("A forgotten join is stopped at a third of the fullest voter's room, and gives the space back") {

@@ -31,7 +31,8 @@ bool LacksFirstSchema(const StateContext& context, const OwnProgram& program, co
 // ---- This member ----
 
 void VoterPrograms::SetProgram(const OwnProgram* program, std::function<void()> shorten_log,
-                               std::function<void(int32_t)> check_room) {
+                               std::function<void(int32_t)> check_room, std::function<void()> measure_room) {
+  measure_room_ = std::move(measure_room);
   check_room_ = std::move(check_room);
   shorten_log_ = std::move(shorten_log);
   context_.program = program_ = program;
@@ -101,15 +102,25 @@ void VoterPrograms::NoteRoom(int32_t migration, const std::string& lack) {
 }
 
 void VoterPrograms::NoteDatabaseRoom(uint64_t bytes) {
-  database_room_ = bytes;
-  if (context_.runs()) LimitTrials();
+  database_room_ = {bytes, context_.Now() + kRoomPeriod};
+  if (!context_.runs() || !context_.fault.ok()) return;
+  LimitTrials();
+  for (const auto& [peer, respond] : std::exchange(awaiting_room_, {})) respond();
 }
 
-// A voter that is down takes no records now, and may come back with another disk.
+bool VoterPrograms::HasNewRoom() {
+  if (database_room_.as_of >= context_.Now()) return true;
+  measure_room_();
+  return false;
+}
+
+// A voter that is down takes no records now, and may come back with another disk. Below that level, none tells its
+// room.
 void VoterPrograms::LimitTrials() {
-  uint64_t least = database_room_;
+  TrialRoom least = database_room_;
   for (const auto& [peer, answer] : answers_) {
-    if (IsUp(peer)) least = std::min(least, answer.database_room);
+    if (!IsUp(peer) || context_.core->level().committed < kDatabaseKeyLevel) continue;
+    least = {std::min(least.bytes, answer.database_room.bytes), std::min(least.as_of, answer.database_room.as_of)};
   }
   calls_.trials().SetRoom(least);
 }
@@ -142,8 +153,8 @@ void VoterPrograms::Step() {
   if (const bool leads = IsActiveLeader(); std::exchange(was_leader_, leads) != leads)
     has_news_ = is_question_due_ = true;
   if (versions_.migrations > 0 && NeedsKey()) AppendKey();
-  // A voter may have made room since its answer.
-  if (calls_.trials().TakeLackOfRoom()) {
+  if (calls_.trials().TakeWishForRoom()) {
+    HasNewRoom();
     for (auto& [peer, answer] : answers_) answer.compared_at = Offset();
     is_question_due_ = true;
   }
@@ -203,13 +214,7 @@ void VoterPrograms::Respond(const SideMessage& question) {
   if (stance == Stance::kHas && migration >= next() && !HasNextFailed()) {
     CheckRoom(migration);
     stance = StanceByRoom(migration);
-    if (stance == Stance::kUnknown) {
-      rooms_[migration].responses[question.from.replica.id] = [this, again = question,
-                                                               bytes = std::string(question.bytes)]() mutable {
-        again.bytes = bytes;
-        Respond(again);
-      };
-    }
+    if (stance == Stance::kUnknown) rooms_[migration].responses[question.from.replica.id] = LaterResponse(question);
   }
   const std::optional<uint64_t> effects = EffectsBelow(end);
   std::string bytes;
@@ -223,9 +228,22 @@ void VoterPrograms::Respond(const SideMessage& question) {
   if (settings_hash != 0 && program_ != nullptr) {
     const DatabaseSettings& own = program_->settings();
     PutSized(own.hash() == settings_hash ? "" : own.bytes(), &bytes);
-    if (context_.core->level().committed >= kDatabaseKeyLevel) AppendLittleEndian(database_room_, &bytes);
+    if (calls_.trials().is_enabled() && context_.core->level().committed >= kDatabaseKeyLevel) {
+      if (HasNewRoom()) {
+        AppendLittleEndian(database_room_.bytes, &bytes);
+      } else {
+        awaiting_room_[question.from.replica.id] = LaterResponse(question);
+      }
+    }
   }
   link_.Answer(question.from, SideTopic::kProgram, bytes);
+}
+
+std::function<void()> VoterPrograms::LaterResponse(const SideMessage& question) {
+  return [this, again = question, bytes = std::string(question.bytes)]() mutable {
+    again.bytes = bytes;
+    Respond(again);
+  };
 }
 
 void VoterPrograms::Receive(const SideMessage& message) {
@@ -247,8 +265,7 @@ void VoterPrograms::Receive(const SideMessage& message) {
   answer.lack_of_room = std::string(lack);
   answer.release = std::string(release);
   answer.other_settings = program_->settings().DifferencesFrom(in.TakeString<uint32_t>(DatabaseSettings::kBytesMax));
-  const auto room = in.Take<uint64_t>();
-  answer.database_room = in.ok() ? room : UINT64_MAX;
+  if (const auto room = in.Take<uint64_t>(); in.ok()) answer.database_room = {room, asked_at};
   LimitTrials();
   has_news_ = true;
   const std::optional<uint64_t> own = EffectsBelow(end);

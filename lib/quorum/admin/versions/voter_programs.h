@@ -32,9 +32,9 @@ class VoterPrograms {
       : context_(context), peers_(peers), link_(link), calls_(calls), feed_(feed) {}
 
   // Before the core starts. The program outlives the engine. `shorten_log` takes a snapshot, and trims up to it.
-  // `check_room` asks the database about a migration, and leads to NoteRoom.
-  void SetProgram(const OwnProgram* program, std::function<void()> shorten_log,
-                  std::function<void(int32_t)> check_room);
+  // `check_room` asks the database about a migration, and leads to NoteRoom. `measure_room` leads to NoteDatabaseRoom.
+  void SetProgram(const OwnProgram* program, std::function<void()> shorten_log, std::function<void(int32_t)> check_room,
+                  std::function<void()> measure_room);
   void NoteRoom(int32_t migration, const std::string& lack);
   void NoteDatabaseRoom(uint64_t bytes);
   // It precedes the report that those records are applied.
@@ -60,7 +60,7 @@ class VoterPrograms {
     Offset compared_at = {};
     uint64_t effects_hash = 0;
     bool effects_differ = false;
-    uint64_t database_room = UINT64_MAX;
+    TrialRoom database_room = {};
     std::string lack_of_room = {};
     std::string other_settings = {};  // in words; empty if they are equal, or the peer doesn't tell
   };
@@ -95,6 +95,9 @@ class VoterPrograms {
   // Returns false if there is nothing to ask.
   bool Ask();
   void Respond(const SideMessage& question);
+  std::function<void()> LaterResponse(const SideMessage& question);
+  // Returns false if it has ordered a measurement.
+  bool HasNewRoom();
   void AppendMigration();
   [[nodiscard]] bool NeedsKey() const;
   [[nodiscard]] bool AwaitsOwnRecord() const;
@@ -120,7 +123,9 @@ class VoterPrograms {
   bool is_new_ = true;
   std::list<RecentEffect> effects_;  // all from `effects_from_` on
   Offset effects_from_;
-  uint64_t database_room_ = UINT64_MAX;
+  std::function<void()> measure_room_;
+  TrialRoom database_room_;                                // `as_of` is the time until which it counts as new
+  std::map<NodeId, std::function<void()>> awaiting_room_;  // responses to repeat after the next measurement
 
   std::map<NodeId, Answer> answers_;
   Offset compare_at_;  // what was applied a tick ago, so that the others have applied it too

@@ -14,6 +14,9 @@ namespace {
 // After so long, a batch ends with the present proposal. Its callers and the leader's reads all wait for the trial.
 constexpr absl::Duration kTrialSlice = absl::Milliseconds(100);
 
+// The state may have changed after that, and the record may be quick.
+constexpr absl::Duration kStoppedRecordLife = absl::Seconds(1);
+
 // What the earlier proposals of a batch will have done to the session table.
 class SessionsAhead {
  public:
@@ -45,7 +48,7 @@ absl::StatusOr<TrialVerdict> TrialRunner::Run(const TrialOrder& order, absl::Tim
   for (const TrialOrder::Entry& proposal : order.proposals) {
     if (verdict.passed > 0 && (order.is_cancelled || clock_->Now() >= slice_end)) break;
     if (!proposal.records.empty() && (!proposal.id.has_value() || ahead.Admit(*proposal.id, sessions))) {
-      absl::StatusOr<TrialResult> result = RunOne(order, proposal, offset);
+      absl::StatusOr<TrialResult> result = RunProposal(order, proposal, offset);
       if (!result.ok()) return result.status();
       if (!result->failure.ok()) {
         if (absl::Status undone = Undo(); !undone.ok()) return undone;
@@ -63,18 +66,31 @@ absl::StatusOr<TrialVerdict> TrialRunner::Run(const TrialOrder& order, absl::Tim
   return verdict;
 }
 
-absl::StatusOr<TrialResult> TrialRunner::RunOne(const TrialOrder& order, const TrialOrder::Entry& proposal,
-                                                Offset offset) {
-  const size_t first = tried_.size();
-  for (const std::string& data : proposal.records)
-    tried_.push_back({offset + static_cast<int64_t>(tried_.size() - first), data});
-  std::vector<CommittedRecord> records;
-  records.reserve(proposal.records.size());
-  for (Tried& each : absl::MakeSpan(tried_).subspan(first))
-    records.push_back({each.offset, epoch_, each.data, &each.result, time_, &each.refusal});
-  is_open_ = true;
+absl::StatusOr<TrialResult> TrialRunner::RunProposal(const TrialOrder& order, const TrialOrder::Entry& proposal,
+                                                     Offset offset) {
   const auto is_overdue = [&] { return order.is_cancelled || clock_->Now() >= proposal.stop_at; };
-  return database_->Try(records, {is_overdue, proposal.bytes_max});
+  const TrialLimits limits{is_overdue, proposal.bytes_max};
+  absl::StatusOr<TrialResult> result;
+  for (const std::string& data : proposal.records) {
+    result = RunRecord(tried_.emplace_back(Tried{offset, data}), limits, proposal.stop_at);
+    if (!result.ok() || !result->has_run || !result->failure.ok()) break;
+    ++offset;
+  }
+  return result;
+}
+
+// Writes that have shared a failed proposal come again one by one. The endless one must not use up the others' time.
+absl::StatusOr<TrialResult> TrialRunner::RunRecord(Tried& record, const TrialLimits& limits, Instant stop_at) {
+  const Instant began = clock_->Now();
+  if (stopped_.has_value() && began - stopped_->at > kStoppedRecordLife) stopped_.reset();
+  if (stopped_.has_value() && 2 * (stop_at - began) < stopped_->had && stopped_->data == record.data)
+    return TrialResult{true, stopped_->failure};
+  is_open_ = true;
+  const CommittedRecord committed{record.offset, epoch_, record.data, &record.result, time_, &record.refusal};
+  absl::StatusOr<TrialResult> result = database_->Try({&committed, 1}, limits);
+  if (!result.ok() || result->failure.ok()) return result;
+  if (const Instant now = clock_->Now(); now >= stop_at) stopped_ = {record.data, now - began, now, result->failure};
+  return result;
 }
 
 bool TrialRunner::HasRun(absl::Span<const CommittedRecord> records) const {

@@ -9,6 +9,7 @@
 #ifndef QUORATE_QUORUM_STATE_APPLY_TRIAL_RUNNER_H_
 #define QUORATE_QUORUM_STATE_APPLY_TRIAL_RUNNER_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,7 +43,16 @@ class TrialRunner {
     absl::Status refusal = {};
   };
 
-  absl::StatusOr<TrialResult> RunOne(const TrialOrder& order, const TrialOrder::Entry& proposal, Offset offset);
+  // The last record that has used up its time.
+  struct Stopped {
+    std::string data = {};
+    absl::Duration had = {};
+    Instant at = {};
+    absl::Status failure = {};
+  };
+
+  absl::StatusOr<TrialResult> RunProposal(const TrialOrder& order, const TrialOrder::Entry& proposal, Offset offset);
+  absl::StatusOr<TrialResult> RunRecord(Tried& record, const TrialLimits& limits, Instant stop_at);
   [[nodiscard]] bool HasRun(absl::Span<const CommittedRecord> records) const;
 
   Database* const database_;
@@ -51,6 +61,7 @@ class TrialRunner {
   Epoch epoch_;
   absl::Time time_;
   std::vector<Tried> tried_;
+  std::optional<Stopped> stopped_;
 };
 
 }  // namespace quorate::quorum

@@ -1,10 +1,12 @@
 #include "service/databases/sqlite/row_hashes.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cmath>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/crc64.h"
 #include "base/xoshiro.h"
 #include "service/databases/sqlite/connection.h"
@@ -34,6 +36,31 @@ uint64_t ExtendRowHash(uint64_t crc, sqlite3_value* value) {
   return ExtendCrc64(ExtendRowHash(crc, type, size), {static_cast<const char*>(data), size});
 }
 
+// No table's name has a zero byte.
+std::string NameOfOldColumn(absl::string_view table, int64_t column) {
+  return absl::StrCat(table, absl::string_view("\0", 1), column);
+}
+
+void AddRowHash(SqlScope& scope, absl::string_view name, uint64_t crc) {
+  auto sum = scope.row_hashes.find(name);
+  if (sum == scope.row_hashes.end()) sum = scope.row_hashes.emplace(name, 0).first;
+  sum->second += Xoshiro(crc).Next();  // a CRC is linear, so it is mixed first
+}
+
+// Releases of SQLite differ in the old value of a column that was added later, which is never in the key. Beside a
+// virtual generated column, they give the values in different places.
+absl::Status ListKeyColumns(sqlite3* db, const std::string& table, std::set<std::string>* names) {
+  constexpr int64_t kVirtualColumn = 2;
+  const absl::StatusOr<SqlRows> columns = QuerySqlite(db, "PRAGMA main.table_xinfo(" + QuotedSqlName(table) + ")");
+  if (!columns.ok()) return columns.status();
+  if (std::ranges::any_of(*columns, [](const SqlRow& row) { return row[6].integer() == kVirtualColumn; }))
+    return absl::OkStatus();
+  for (const SqlRow& row : *columns) {
+    if (row[5].integer() > 0) names->insert(NameOfOldColumn(table, row[0].integer()));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void RowHashes::Watch(bool is_on) {
@@ -47,36 +74,46 @@ void RowHashes::AddRow(void* self, sqlite3* db, int action, const char* database
   uint64_t crc = ExtendRowHash(Crc64(table), action, static_cast<uint64_t>(scope->offset.value()));
   if (action != SQLITE_INSERT) crc = ExtendRowHash(crc, action, static_cast<uint64_t>(old_rowid));
   if (action != SQLITE_DELETE) crc = ExtendRowHash(crc, action, static_cast<uint64_t>(new_rowid));
-  // A table without rowids gives 0. Its first column stands for the key, because releases of SQLite differ in the old
-  // value of a column that was added later.
-  const int columns = action != SQLITE_DELETE ? sqlite3_preupdate_count(db) : static_cast<int>(old_rowid == 0);
-  const uint64_t of_key = crc;
-  for (int column = 0; column < columns; ++column) {
+  const int columns = sqlite3_preupdate_count(db);
+  const auto read = [&](auto get, int column) {
     sqlite3_value* value = nullptr;
-    const int code = (action == SQLITE_DELETE ? sqlite3_preupdate_old : sqlite3_preupdate_new)(db, column, &value);
+    const int code = get(db, column, &value);
     if (code == SQLITE_NOMEM) scope->fault.Update(absl::InternalError("SQLite: out of memory"));
-    if (code != SQLITE_OK) {
+    return code == SQLITE_OK ? value : nullptr;
+  };
+  // A table without rowids gives 0. The hook can't ask for its key, so each old column gets a sum, and Sum chooses.
+  for (int column = 0; action != SQLITE_INSERT && old_rowid == 0 && column < columns; ++column) {
+    if (sqlite3_value* const value = read(sqlite3_preupdate_old, column))
+      AddRowHash(*scope, NameOfOldColumn(table, column), ExtendRowHash(ExtendRowHash(crc, action, column), value));
+  }
+  const uint64_t of_key = crc;
+  for (int column = 0; action != SQLITE_DELETE && column < columns; ++column) {
+    sqlite3_value* const value = read(sqlite3_preupdate_new, column);
+    if (value == nullptr) {
       // The table has a virtual generated column. Releases of SQLite then give the other values in different places.
       crc = of_key;
       break;
     }
     crc = ExtendRowHash(crc, value);
   }
-  auto sum = scope->row_hashes.find(table);
-  if (sum == scope->row_hashes.end()) sum = scope->row_hashes.emplace(table, 0).first;
-  sum->second += Xoshiro(crc).Next();  // a CRC is linear, so it is mixed first
+  AddRowHash(*scope, table, crc);
 }
 
 absl::StatusOr<uint64_t> RowHashes::Sum(const SqlScope& scope) {
   if (!scope.row_hashes.empty() && !tables_.has_value()) {
     const absl::StatusOr<SqlRows> listed = QuerySqlite(db_, "PRAGMA main.table_list");
     if (!listed.ok()) return listed.status();
-    tables_.emplace();
+    std::set<std::string> names;
     for (const SqlRow& row : *listed) {
       const std::string& name = row[1].text();
       const bool is_own = name.starts_with("sqlite_") || name == "quorate_note" || name == "quorate_migrations";
-      if (row[2].text() == "table" && !is_own) tables_->insert(name);
+      if (row[2].text() != "table" || is_own) continue;
+      names.insert(name);
+      const bool lacks_rowids = row[4].integer() != 0;
+      if (absl::Status keyed = lacks_rowids ? ListKeyColumns(db_, name, &names) : absl::OkStatus(); !keyed.ok())
+        return keyed;
     }
+    tables_ = std::move(names);
   }
   uint64_t sum = 0;
   for (const auto& [table, hash] : scope.row_hashes) {

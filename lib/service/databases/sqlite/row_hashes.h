@@ -39,7 +39,7 @@ class RowHashes {
   sqlite3* const db_;
   SqlScope* const* const scope_;
   bool is_on_ = false;
-  std::optional<std::set<std::string>> tables_;  // those that count
+  std::optional<std::set<std::string>> tables_;  // the names in SqlScope::row_hashes that count
 };
 
 }  // namespace quorate::databases
