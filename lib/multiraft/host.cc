@@ -478,9 +478,12 @@ void Host::Beat(uint64_t number) {
   pace_.Beat(clock_->Now(), std::max(links_.lag(), upkeep_waits_.load()));
   if (std::exchange(condition_, vitals.condition) != vitals.condition) OnCondition(vitals.condition);
   beat_.PostAt(clock_->Now() + links_.beat_period(), [this, number] { Beat(number + 1); });
+  was_overloaded_ |= vitals.is_overloaded;
   if ((number % kBeatsPerBalancing != 0 && upkeep_waits_ == 0) || upkeep_waits_++ > 0) return;
   // Transfers add to a lag, and the counts mislead while thousands of groups elect.
-  const bool balances = options_.balance_leaders && (!pace_.is_slow() || number % kBeatsPerSlowBalancing == 0);
+  // Under overload, they would also return the groups that a slower host has just handed over.
+  const bool balances = !std::exchange(was_overloaded_, false) && options_.balance_leaders &&
+                        (!pace_.is_slow() || number % kBeatsPerSlowBalancing == 0);
   work_.Post([this, balances] {
     upkeep_waits_ = 0;
     YieldIfDraining();

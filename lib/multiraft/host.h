@@ -144,6 +144,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   std::atomic<int64_t> upkeep_waits_{0};    // for so many heartbeats; 0: none is posted
   int16_t offered_level_ = 0;               // `work_` has it
   Condition condition_ = Condition::kWell;  // `beat_` has it
+  bool was_overloaded_ = false;             // since the last round of balancing; `beat_` has it
   std::once_flag groups_stopped_;
   std::once_flag stopped_;
 };

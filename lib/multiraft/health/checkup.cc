@@ -15,10 +15,14 @@ Vitals Checkup::Beat(int64_t upkeep_beats) {
   TimeApplyThreads();
   const absl::Duration task_wait = std::max(upkeep_beats, apply_wait_.beats()) * beat_;
   const std::vector<Witness> peers = parts_.links->Witnesses();
-  sickness_.Beat({.write = write_wait_.beats() * beat_, .task = task_wait, .last_write = last_write_beats_ * beat_},
+  const bool is_overloaded = parts_.ports->budget->window().TakeOverload();
+  sickness_.Beat({.write = write_wait_.beats() * beat_,
+                  .task = task_wait,
+                  .last_write = last_write_beats_ * beat_,
+                  .is_overloaded = is_overloaded},
                  peers, [this] { return LeadsReplaceably(); });
   Vitals vitals = sickness_.vitals();
-  vitals.is_overloaded = parts_.ports->budget->window().TakeOverload();
+  vitals.is_overloaded = is_overloaded;
   vitals.lacks_disk = parts_.ports->budget->LacksDisk();
   parts_.ports->budget->NotePeers(peers);
   congestion_.Beat(vitals, peers);

@@ -63,7 +63,14 @@ Sickness::Part Sickness::FindSlowPart(Waits own, absl::Span<const Witness> peers
     return IsMuchLonger(own.write, peer.vitals.oldest_write) && !IsAsStrained(peer.vitals, own.write);
   };
   if (most(has_faster_disk)) return Part::kDisk;
-  if (most([&](const Witness& peer) { return exceeds(own.task, peer); })) return Part::kThreads;
+  // An overloaded host keeps its waits short by refusing writes, which a peer with idle threads would take. So do
+  // overloaded peers, so a much longer wait here is a backlog that only grows.
+  const auto has_spare_threads = [&](const Witness& peer) {
+    const bool is_evident = !peer.vitals.is_overloaded || own.task >= unit_;
+    return own.is_overloaded && is_evident && own.task > kSlowerFactor * peer.vitals.oldest_work;
+  };
+  if (most([&](const Witness& peer) { return exceeds(own.task, peer) || has_spare_threads(peer); }))
+    return Part::kThreads;
   if (most(has_wider_link)) return Part::kLink;
   return most([&](const Witness& peer) { return exceeds(peer.link_wait, peer); }) ? Part::kBusyLink : Part::kNone;
 }

@@ -46,6 +46,7 @@ class Sickness {
     absl::Duration write = {};
     absl::Duration task = {};
     absl::Duration last_write = {};  // the longest since the last quick one
+    bool is_overloaded = false;      // one of its leaders has been since the last heartbeat
   };
 
   Sickness(absl::Duration beat, absl::Duration host_timeout);

@@ -65,6 +65,7 @@ void SharedWindow::Probe(WriteWindow::Ticket ticket, Instant posted_at) {
       const MutexLock lock(mutex_);
       const Instant now = clock_->Now();
       records_.OnFinish(now, ticket, now.nanos() - posted_at.nanos());
+      if (now - posted_at > records_.target() / 4) contended_until_ = now + kHoldMax;
       for (; !counted_.empty() && posted_at - counted_.front().since > bytes_.target(); ++first_number_) {
         open_ = open_ - counted_.front().batch;
         counted_.pop_front();

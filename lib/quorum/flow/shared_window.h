@@ -49,6 +49,9 @@ class SharedWindow {
   // Call it a few times a second.
   void Tick();
 
+  // Whether a probe has lately had to wait for a thread.
+  [[nodiscard]] bool IsContended(Instant now) const { return now < contended_until_.load(std::memory_order_relaxed); }
+
   // The host's heartbeat asks whether a leader has been overloaded since the last one.
   void NoteOverload() { is_overloaded_.store(true, std::memory_order_relaxed); }
   bool TakeOverload() { return is_overloaded_.exchange(false, std::memory_order_relaxed); }
@@ -73,6 +76,7 @@ class SharedWindow {
   std::atomic<bool> is_overloaded_{false};
   std::atomic<bool> is_probing_{false};
   std::atomic<Instant> engaged_until_{Instant()};
+  std::atomic<Instant> contended_until_{Instant()};
   Mutex mutex_;
   WriteWindow records_ QUORATE_GUARDED_BY(mutex_){kInitialWindow.records, /*has_fixed_cost=*/false};
   WriteWindow bytes_ QUORATE_GUARDED_BY(mutex_){kInitialWindow.bytes, /*has_fixed_cost=*/true};

@@ -45,11 +45,12 @@ WriteWindow::Ticket WriteWindow::OnAppend(Instant now, int64_t before, int64_t b
   return {now, before + batch, has_fixed_cost_ && before == 0 && std::min(limit(), batch) <= floor()};
 }
 
-void WriteWindow::OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns) {
+void WriteWindow::OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns, int64_t cost_ns) {
   const double took = static_cast<double>(std::max<int64_t>(now.nanos() - ticket.at.nanos(), 1)) * 1e-9;
   const double waited = std::min(static_cast<double>(waited_ns) * 1e-9, took);
   const auto ahead = static_cast<double>(ticket.ahead);
-  fastest_ = ticket.is_minimal ? waited : std::min(fastest_, waited);
+  const double cost = static_cast<double>(cost_ns) * 1e-9 * std::min(1.0, static_cast<double>(floor()) / ahead);
+  fastest_ = std::min(waited, ticket.is_minimal ? cost : fastest_);
   if (ticket.is_minimal) {
     is_probing_ = false;
     probe_at_ = now + kReviewPeriod;
@@ -77,9 +78,9 @@ void WriteWindow::OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns)
   confirmed_at_ = now;
 }
 
-void WriteWindow::RestartIfIdle(Instant now) {
+void WriteWindow::RestartIfIdle(Instant now, bool is_contended) {
   if (now - sampled_at_ <= kHoldMax) return;
-  limit_ = std::min(limit_, initial_);
+  limit_ = std::min(limit_, is_contended ? floor() : initial_);
   samples_ = {};
 }
 

@@ -46,10 +46,12 @@ class WriteWindow {
   [[nodiscard]] double SecondsNeeded(int64_t ahead, int64_t batch = 0) const;
 
   [[nodiscard]] Ticket OnAppend(Instant now, int64_t before, int64_t batch) const;
-  // `waited_ns` is the part of the batch's time that this window's kind of load can lengthen.
-  void OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns);
+  // `waited_ns` is the part of the batch's time that this window's kind of load can lengthen. At most `cost_ns` of that
+  // is the batch's own cost, and the rest a wait for other groups.
+  void OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns, int64_t cost_ns = INT64_MAX);
   // Call it while nothing is unapplied.
-  void RestartIfIdle(Instant now);
+  // `is_contended`: others wait for the same threads, so it starts from the floor.
+  void RestartIfIdle(Instant now, bool is_contended = false);
 
  private:
   // Times are in seconds, because dividing durations takes arithmetic of 128 bits.

@@ -47,6 +47,7 @@ bool Admission::MayAppend() {
 }
 
 std::vector<ProposalWaiterPtr> Admission::TakeBatch() {
+  if (batches_.empty()) worked_before_ns_ = worked_ns_.load(std::memory_order_relaxed);
   std::vector<ProposalWaiterPtr> batch = proposals_.TakeQueued(
       std::min<size_t>(context_.options.batch_bytes_max, static_cast<size_t>(room_.bytes)),
       static_cast<size_t>(room_.records), [this](size_t records, size_t bytes) {
@@ -63,7 +64,8 @@ WriteLoad Admission::OwnRoom() {
     return {};
   }
   if (batches_.empty()) {
-    records_.RestartIfIdle(now_);
+    SharedWindow* const shared = context_.tenancy.shared_window();
+    records_.RestartIfIdle(now_, shared != nullptr && shared->IsContended(now_));
     bytes_.RestartIfIdle(now_);
   }
   // No majority takes records, for example because its disks are full.
@@ -174,14 +176,18 @@ void Admission::FinishBatches() {
     batch.commit_ns = now.nanos() - batch.bytes.at.nanos();
     if (shared != nullptr) shared->OnCommit(now, batch.shared);
   }
+  // A wait for a host's threads is no fixed cost. It would raise each group's target, and so all the others' waits.
+  int64_t cost_ns = INT64_MAX;
+  if (const OpenBatch& first = batches_.front();
+      shared != nullptr && first.records.is_minimal && first.end <= applied_) {
+    const int64_t worked_ns = worked_ns_.load(std::memory_order_relaxed) - worked_before_ns_;
+    cost_ns =
+        worked_ns / (applied_ - first.end + first.load.records) * first.load.records;  // a call takes later ones too
+  }
   auto batch = batches_.begin();
   for (; committed_ > 0 && batch->end <= applied_; ++batch, --committed_) {
     open_ = open_ - batch->load;
-    int64_t waited_ns = now.nanos() - batch->records.at.nanos() - batch->commit_ns;
-    // The wait for a host's thread would pass for a fixed cost, and widen the window that holds the queue back.
-    if (shared != nullptr && batch->records.is_minimal && proposals_.has_held())
-      waited_ns -= std::min(waited_ns, static_cast<int64_t>(shared->Read(now).seconds_needed / 2 * 1e9));
-    records_.OnFinish(now, batch->records, waited_ns);
+    records_.OnFinish(now, batch->records, now.nanos() - batch->records.at.nanos() - batch->commit_ns, cost_ns);
     bytes_.OnFinish(now, batch->bytes, batch->commit_ns);
     if (shared != nullptr) shared->OnFinish(batch->shared);
     standing_since_ = std::min(standing_since_, now);

@@ -80,6 +80,7 @@ class Admission {
   Throttle throttle_;
   std::atomic<int64_t> worked_ns_{0};
   int64_t charged_ns_ = 0;
+  int64_t worked_before_ns_ = 0;  // when the oldest open batch was taken, if it met an empty window
 
   // As of the last MayAppend.
   Instant now_;

@@ -325,8 +325,8 @@ Shape ShapeForWorkload(uint64_t seed) {
   using testing::LoadPattern;
   const auto pattern = static_cast<LoadPattern>(seed % testing::kLoadPatterns);
   const bool moves = pattern == LoadPattern::kVoterChange;
-  // docs/manual/known-issues.md says what these two achieve with more groups.
-  const bool needs_few = pattern == LoadPattern::kImport || pattern == LoadPattern::kHopelessVoter;
+  // docs/manual/known-issues.md says what an import does to more groups.
+  const bool needs_few = pattern == LoadPattern::kImport;
   const std::array<size_t, 3> groups = {1, needs_few ? 6u : 12u, needs_few ? 12u : 45u};
   return {.hosts = moves ? 4u : 3u,
           .groups = moves ? 1 : groups[seed / testing::kLoadPatterns % groups.size()],
