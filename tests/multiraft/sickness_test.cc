@@ -47,6 +47,21 @@ TEST_CASE("M-171: a slow host is sick only beside two faster ones", "[multiraft]
   CHECK(host.Live(1) == Condition::kSick);
 }
 
+TEST_CASE("An overloaded host is sick beside peers whose threads have time", "[multiraft][sick]") {
+  Patient host;
+  host.waits.task = absl::Milliseconds(300);
+  CHECK(host.Live(100) == Condition::kWell);
+  host.waits.is_overloaded = true;
+  for (Witness& peer : host.peers) peer.vitals.is_overloaded = true;
+  CHECK(host.Live(100) == Condition::kWell);
+  SECTION("they take all their writes") { host.peers = std::vector<Witness>(2); }
+  SECTION("they refuse some, but their tasks wait far less") {
+    host.waits.task = absl::Seconds(2);
+    for (Witness& peer : host.peers) peer.vitals.oldest_work = absl::Milliseconds(400);
+  }
+  CHECK(host.Live(2) == Condition::kSick);
+}
+
 TEST_CASE("M-171: a sick host withdraws once, and only if it can't hand over", "[multiraft][sick]") {
   Patient host;
   host.waits.write = absl::Seconds(3);
