@@ -219,43 +219,32 @@ class Consumer {
   // Returns the committed offsets in the order of `partitions`. A partition without a commit gets kNoOffset.
   virtual void Committed(std::vector<TopicPartition> partitions, CommittedDone done) = 0;
 
-  // The methods below have default implementations only so that subclasses written for older releases still compile.
-
   // Joins ConsumerOptions::group_id on the classic protocol, with the range and roundrobin assignors. The call replaces
   // an earlier subscription, and can't be combined with Assign. Rebalances proceed only while the application calls
   // Poll.
-  virtual absl::Status Subscribe(const std::vector<std::string>& /*topics*/, const RebalanceCallbacks& /*callbacks*/) {
-    return Unimplemented();
-  }
+  virtual absl::Status Subscribe(const std::vector<std::string>& topics, const RebalanceCallbacks& callbacks) = 0;
   // Revokes the partitions, completes the pending commits, and leaves the group. Unsubscribe waits up to five seconds
   // for these steps. It doesn't wait if it is called from a node's callback, or on an executor that the application has
   // supplied to the node.
-  virtual absl::Status Unsubscribe() { return Unimplemented(); }
+  virtual absl::Status Unsubscribe() = 0;
   // The partitions that Poll reads, including paused ones, in ascending order.
-  [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }
+  [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const = 0;
   // Returns the generation and member id of this consumer's latest assignment. Any Poll may change them. To commit
   // offsets in a transaction, call this method right after the Poll that returned the transaction's first input
   // records, and put the result into TransactionOffsets::member (producer.h).
-  [[nodiscard]] virtual GroupMembership CurrentMembership() const { return {}; }
+  [[nodiscard]] virtual GroupMembership CurrentMembership() const = 0;
 
   // Poll returns no records of a paused partition. Resume, Assign or a rebalance ends the pause. The partition keeps
   // its position.
-  virtual absl::Status Pause(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
-  virtual absl::Status Resume(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
+  virtual absl::Status Pause(const std::vector<TopicPartition>& partitions) = 0;
+  virtual absl::Status Resume(const std::vector<TopicPartition>& partitions) = 0;
   // Makes a waiting Poll return at once without records. If no Poll is waiting, the next Poll returns at once.
-  virtual void Wake() {}
+  virtual void Wake() = 0;
 
   // The topic's partitions in this node's metadata, or UNKNOWN_TOPIC_OR_PARTITION.
-  [[nodiscard]] virtual absl::StatusOr<std::vector<TopicPartition>> ListPartitions(absl::string_view /*topic*/) const {
-    return Unimplemented();
-  }
+  [[nodiscard]] virtual absl::StatusOr<std::vector<TopicPartition>> ListPartitions(absl::string_view topic) const = 0;
   // Converts `from` to an offset: the partition's current beginning or end, or its first record at or after a time.
-  virtual void FindOffset(const TopicPartition& /*partition*/, ReadFrom /*from*/, OffsetDone done) {
-    if (done) std::move(done)(Unimplemented());
-  }
-
- private:
-  static absl::Status Unimplemented() { return absl::UnimplementedError("this subclass of Consumer lacks the method"); }
+  virtual void FindOffset(const TopicPartition& partition, ReadFrom from, OffsetDone done) = 0;
 };
 
 }  // namespace quorate

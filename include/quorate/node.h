@@ -217,12 +217,12 @@ class Node {
   virtual absl::Status WaitUntilQuorumUsable(absl::Duration timeout) = 0;
 
   // The numbers of /metrics (docs/manual/monitoring.md). Waits up to a second for the groups' lag.
-  [[nodiscard]] virtual Metrics CollectMetrics() { return {}; }
+  [[nodiscard]] virtual Metrics CollectMetrics() = 0;
   // The address of quorate.http.listener, with its real port, while the node runs.
-  [[nodiscard]] virtual std::optional<Endpoint> http_endpoint() const { return std::nullopt; }
+  [[nodiscard]] virtual std::optional<Endpoint> http_endpoint() const = 0;
 
   // For Producer::Create and Consumer::Create (producer.h, consumer.h). Null: there are no records here.
-  [[nodiscard]] virtual std::shared_ptr<node::RecordAccess> record_access() { return nullptr; }
+  [[nodiscard]] virtual std::shared_ptr<node::RecordAccess> record_access() = 0;
 
   // What the listeners are bound to, with real ports (empty before Start and after Shutdown), and what others are told.
   [[nodiscard]] virtual std::vector<Endpoint> bound_endpoints() const = 0;
@@ -232,9 +232,7 @@ class Node {
   // you restart or replace the next one. A timeout of zero checks once, as /health/in-sync does. A check that is under
   // way at the timeout ends first, which takes some seconds beside a silent broker.
   // A topic that is meant to have one replica doesn't hold this up, and loses its records with that disk.
-  virtual absl::Status WaitUntilInSync(absl::Duration /*timeout*/) {
-    return absl::UnimplementedError("this subclass of Node lacks WaitUntilInSync");
-  }
+  virtual absl::Status WaitUntilInSync(absl::Duration timeout) = 0;
 };
 
 }  // namespace quorate

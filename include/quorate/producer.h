@@ -140,35 +140,23 @@ class Producer {
 
   // Like Send, but never blocks, and returns a refusal such as kOverloaded directly. `done` is moved from only if the
   // result is OK.
-  virtual absl::Status TrySend(const ProducerRecord& record, Done&& done) {
+  absl::Status TrySend(const ProducerRecord& record, Done&& done) {
     return SendOrWait(record, std::move(done), absl::ZeroDuration());
   }
   // Like TrySend, but blocks for up to `timeout` while the buffer is full. Inside a callback, SendOrWait never waits,
-  // because no buffer space can be freed until that callback returns. Don't call SendOrWait on a simulated clock. The
-  // default implementation calls Send.
-  virtual absl::Status SendOrWait(const ProducerRecord& record, Done&& done, absl::Duration /*timeout*/) {
-    Send(record, std::move(done));
-    return absl::OkStatus();
-  }
+  // because no buffer space can be freed until that callback returns. Don't call SendOrWait on a simulated clock.
+  virtual absl::Status SendOrWait(const ProducerRecord& record, Done&& done, absl::Duration timeout) = 0;
 
   // ---- Transactions. These calls retry each of their requests for up to delivery_timeout. PRODUCER_FENCED is fatal:
   // it means that a newer producer has taken over the transactional id. After any other error, begin a new transaction.
 
   // Begins a transaction. Wait until `done` has run with OK before you send records. The first BeginTransaction fences
   // earlier producers with the same transactional id, and aborts their open transaction.
-  virtual void BeginTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }
+  virtual void BeginTransaction(TransactionDone done) = 0;
   // Waits for the transaction's records, then commits the transaction. If a record has failed, the call aborts instead.
   // Either way, the transaction ends. After an error, OutcomeOf(status) says whether the commit may have succeeded.
-  virtual void CommitTransaction(TransactionOffsets /*offsets*/, TransactionDone done) {
-    RefuseTransaction(std::move(done));
-  }
-  virtual void AbortTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }
-
- private:
-  // The default for subclasses that don't override the transaction calls.
-  static void RefuseTransaction(TransactionDone done) {
-    if (done) std::move(done)(MakeError(Reason::kRefused, Outcome::kNotApplied, "this producer has no transactions"));
-  }
+  virtual void CommitTransaction(TransactionOffsets offsets, TransactionDone done) = 0;
+  virtual void AbortTransaction(TransactionDone done) = 0;
 };
 
 }  // namespace quorate

@@ -178,7 +178,7 @@ class QuorumHost {
   virtual absl::Status DeleteGroup(ClusterId group, uint32_t generation = 0) = 0;
   [[nodiscard]] virtual std::vector<ClusterId> Groups() const = 0;  // sorted; open or not
   // The generation of this host's replica; nullopt if it has none.
-  [[nodiscard]] virtual std::optional<uint32_t> GenerationOf(ClusterId /*group*/) const { return std::nullopt; }
+  [[nodiscard]] virtual std::optional<uint32_t> GenerationOf(ClusterId group) const = 0;
 
   // Reports each present group as added, and then every change. Groups also arrive by MoveGroup, and come back by
   // themselves after a lost disk. `watcher` runs on one thread at a time, may block, and may call the host. It replaces
@@ -204,12 +204,12 @@ class QuorumHost {
 
   // All that is wrong with this host and its groups (docs/manual/many-groups.md). It looks at every group, so a state
   // machine that `never_blocks` must not call it. Calls in quick succession may share one look.
-  [[nodiscard]] virtual HostHealth Health() const { return {}; }
+  [[nodiscard]] virtual HostHealth Health() const = 0;
   // The metrics of the host, with no series for single groups. It calls Health.
-  [[nodiscard]] virtual Metrics CollectMetrics() const { return {}; }
+  [[nodiscard]] virtual Metrics CollectMetrics() const = 0;
   // As in QuorumNode.
-  virtual void RaiseHealthProblem(const HealthProblem& /*problem*/) {}
-  virtual void ClearHealthProblem(absl::string_view /*kind*/) {}
+  virtual void RaiseHealthProblem(const HealthProblem& problem) = 0;
+  virtual void ClearHealthProblem(absl::string_view kind) = 0;
 
   // Drains for up to `deadline`, stops all groups, and closes the port and the log. The directory is released when the
   // host and all its nodes are destroyed. It waits for a running watcher or callback of MoveGroup. Refused (kRefused)
@@ -221,9 +221,7 @@ class QuorumHost {
   // Until at least half of the groups serve here and, on a new disk, all replicas are copied back.
   absl::Status WaitUntilReady(absl::Duration timeout);
   // Until any one host may stop or lose its disk. It asks all hosts, so it covers their groups too.
-  virtual absl::Status WaitUntilInSync(absl::Duration /*timeout*/) {
-    return absl::UnimplementedError("this subclass of QuorumHost lacks WaitUntilInSync");
-  }
+  virtual absl::Status WaitUntilInSync(absl::Duration timeout) = 0;
   absl::Status RunUntilSignalled(absl::Duration shutdown_deadline = absl::Seconds(30));
 };
 

@@ -127,71 +127,59 @@ class TestCluster {
   // aren't a majority yet, the call returns at once, so that you can restart a killed cluster one node at a time.
   virtual absl::Status Start(int id) = 0;
 
-  // The methods below have default implementations only so that subclasses written for older releases still compile.
-  // Each wait in these methods lasts at most start_timeout.
+  // Each wait in the methods below lasts at most start_timeout.
 
   // The credentials of "admin", for an AdminClient.
-  [[nodiscard]] virtual ClientSecurity client_security() const { return {}; }
+  [[nodiscard]] virtual ClientSecurity client_security() const = 0;
   // The path of a properties file with the credentials of "admin". The file is for Kafka's Java clients and tools, and
   // for quorate's commands. The path is empty with PLAINTEXT.
-  [[nodiscard]] virtual std::string client_properties_file() const { return ""; }
+  [[nodiscard]] virtual std::string client_properties_file() const = 0;
   // The path of a file with the same credentials under librdkafka's property names, for example for `kcat -F`.
-  [[nodiscard]] virtual std::string librdkafka_properties_file() const { return ""; }
+  [[nodiscard]] virtual std::string librdkafka_properties_file() const = 0;
   // Creates the principal "User:" + `name` without ACLs. Returns its SCRAM login or, with SSL, its certificate.
-  virtual absl::StatusOr<ClientSecurity> AddUser(const std::string& /*name*/) { return Unimplemented(); }
+  virtual absl::StatusOr<ClientSecurity> AddUser(const std::string& name) = 0;
 
   // Shuts the node down gracefully: it hands its leaderships over first. No-op while the node is down.
-  virtual absl::Status Stop(int /*id*/) { return Unimplemented(); }
+  virtual absl::Status Stop(int id) = 0;
   // Kills the node and deletes its data. After Start, the node copies its replicas from the other nodes and becomes a
   // voter again. The call is refused unless a majority of the nodes keep their disks. A cluster of one node is an
   // exception: its disk can be wiped, and the cluster then restarts empty.
-  virtual absl::Status WipeDisk(int /*id*/) { return Unimplemented(); }
+  virtual absl::Status WipeDisk(int id) = 0;
   // Cuts a running node off from the other nodes and from clients, until you call Reconnect or the node stops. The
   // node's ports stay open, but each connection breaks at its next request. Because the ports still accept connections,
   // the other nodes consider the node alive until their failure-detection timeout expires.
-  virtual absl::Status Isolate(int /*id*/) { return Unimplemented(); }
-  virtual absl::Status Reconnect(int /*id*/) { return Unimplemented(); }
+  virtual absl::Status Isolate(int id) = 0;
+  virtual absl::Status Reconnect(int id) = 0;
 
   // Makes the next requests of an API fail. Failures queued by earlier calls happen first. FailRequests and
   // DelayResponses affect only Kafka clients, not replication or the in-process Producer and Consumer.
-  virtual absl::Status FailRequests(const RequestFailure& /*failure*/) { return Unimplemented(); }
+  virtual absl::Status FailRequests(const RequestFailure& failure) = 0;
   // The number of failures that FailRequests has queued and that haven't happened yet.
-  [[nodiscard]] virtual int PendingFailures() { return 0; }
-  virtual void ClearFailures() {}
+  [[nodiscard]] virtual int PendingFailures() = 0;
+  virtual void ClearFailures() = 0;
   // Delays a running node's responses until this method is called again or the node stops. ApiVersions responses aren't
   // delayed.
-  virtual absl::Status DelayResponses(int /*id*/, absl::Duration /*delay*/) { return Unimplemented(); }
+  virtual absl::Status DelayResponses(int id, absl::Duration delay) = 0;
 
   // Makes node `id` the partition's leader, and waits until it leads. If node `id` has no replica of the partition, the
   // call first moves the preferred leader's replica to that node.
-  virtual absl::Status MoveLeader(const TopicPartition& /*partition*/, int /*id*/) { return Unimplemented(); }
+  virtual absl::Status MoveLeader(const TopicPartition& partition, int id) = 0;
   // Makes node `id` the coordinator of a group or a transactional id. The call moves the leader of the matching
   // partition of __consumer_offsets or __transaction_state. All other groups or transactional ids in that partition
   // move, too.
-  virtual absl::Status MoveGroupCoordinator(const std::string& /*group_id*/, int /*id*/) { return Unimplemented(); }
-  virtual absl::Status MoveTransactionCoordinator(const std::string& /*transactional_id*/, int /*id*/) {
-    return Unimplemented();
-  }
+  virtual absl::Status MoveGroupCoordinator(const std::string& group_id, int id) = 0;
+  virtual absl::Status MoveTransactionCoordinator(const std::string& transactional_id, int id) = 0;
 
   // Waits until the running nodes are unfenced and have the same metadata. Also waits until each partition's ISR
   // contains all replicas that are on running nodes, and no other replicas. An isolated node counts as not running.
   // After a timeout, the error says what is still out of sync.
-  virtual absl::Status WaitUntilInSync() { return Unimplemented(); }
+  virtual absl::Status WaitUntilInSync() = 0;
 
   // ClusterMember::Write and ClusterMember::Query on node `id`, for TestClusterOptions::state_machines.
-  virtual absl::StatusOr<std::string> WriteByKey(int /*id*/, const std::string& /*topic*/, const std::string& /*key*/,
-                                                 const std::string& /*record*/) {
-    return Unimplemented();
-  }
-  virtual absl::StatusOr<std::string> QueryByKey(int /*id*/, const std::string& /*topic*/, const std::string& /*key*/,
-                                                 const std::string& /*question*/) {
-    return Unimplemented();
-  }
-
- private:
-  static absl::Status Unimplemented() {
-    return absl::UnimplementedError("this subclass of TestCluster lacks the method");
-  }
+  virtual absl::StatusOr<std::string> WriteByKey(int id, const std::string& topic, const std::string& key,
+                                                 const std::string& record) = 0;
+  virtual absl::StatusOr<std::string> QueryByKey(int id, const std::string& topic, const std::string& key,
+                                                 const std::string& question) = 0;
 };
 
 }  // namespace quorate

@@ -268,26 +268,6 @@ TEST_CASE("A null node is an invalid argument") {
   CHECK(ReasonOf(Consumer::Create(nullptr, {}).status()) == Reason::kInvalidArgument);
 }
 
-TEST_CASE("Subclasses of Producer and Consumer that were written for release 0.2 still work") {
-  struct OldProducer : Producer {
-    void Send(const ProducerRecord&, Done) override { ++sent; }
-    absl::Status Flush(absl::Duration) override { return absl::OkStatus(); }
-    int sent = 0;
-  } producer;
-  CHECK(producer.TrySend({}, nullptr).ok());
-  CHECK(producer.sent == 1);
-  struct OldConsumer : Consumer {
-    void Read(const TopicPartition&, ReadFrom, ReadOptions, ReadDone) override {}
-    absl::Status Assign(std::vector<TopicPartition>, ReadFrom) override { return absl::OkStatus(); }
-    absl::Status Seek(const TopicPartition&, ReadFrom) override { return absl::OkStatus(); }
-    [[nodiscard]] std::optional<Offset> Position(const TopicPartition&) const override { return std::nullopt; }
-    absl::StatusOr<Polled> Poll(absl::Duration) override { return Polled(); }
-    void Commit(Positions, CommitDone) override {}
-    void Committed(std::vector<TopicPartition>, CommittedDone) override {}
-  } consumer;
-  CHECK(absl::IsUnimplemented(consumer.Subscribe({"orders"}, {})));
-}
-
 TEST_CASE("Destroying a producer's node completes the pending sends, and later sends fail at once") {
   RecordsCluster cluster;
   cluster.StartAll();
