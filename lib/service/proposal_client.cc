@@ -484,7 +484,9 @@ void ProposalClientImpl::EndAttempt(Call* call, const absl::Status& status) {
   call->under_way = nullptr;
   // A success counts too, because Close or the deadline may still answer the call first.
   call->may_have_applied |= (status.ok() || OutcomeOf(status) == Outcome::kUnknown) && !call->is_read;
-  call->last_error = status;
+  // Another cluster's server ends the stream, and its refusal explains more than that.
+  if (ReasonOf(call->last_error) != Reason::kWrongCluster || ReasonOf(status) != Reason::kUnreachable)
+    call->last_error = status;
 }
 
 // ---- What becomes of an attempt that failed --------------------------------------------------------
