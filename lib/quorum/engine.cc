@@ -517,6 +517,7 @@ void Engine::ReportToHost() {
   report.seeks_leader = core.leader().id == kNoNode;
   report.commits = report.leads && core.high_watermark() < core.log_end().end;
   report.applies = feed_.applied_end() < core.high_watermark();
+  report.catches_up = report.applies && !catch_up_.is_done();
   if (report.commits) core.DelayCommitNotices(context_.tenancy.is_crowded());
   if (!report.leads) report.bytes += write_path_.write_bytes();  // a leader counts them as proposals
   if (!core.is_voter() && core.committed_voters() == nullptr) {

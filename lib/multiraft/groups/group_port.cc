@@ -115,6 +115,7 @@ void GroupPort::Stop() {
     if (last.leads) --ports_.leaders;
     if (last.commits) --ports_.committing;
     if (last.applies) --ports_.applying;
+    if (last.catches_up) --ports_.catching_up;
     if (last.seeks_leader) --ports_.leaderless;
     for (const Peer& peer : peers) {
       if (peer.id > kNoNode) ReplicaOn(peer.id);
@@ -300,6 +301,7 @@ void GroupPort::Update(const Report& report) {
   if (report.leads != before.leads) ports_.leaders += report.leads ? 1 : -1;
   if (report.commits != before.commits) ports_.committing += report.commits ? 1 : -1;
   if (report.applies != before.applies) ports_.applying += report.applies ? 1 : -1;
+  if (report.catches_up != before.catches_up) ports_.catching_up += report.catches_up ? 1 : -1;
   if (report.seeks_leader != before.seeks_leader) ports_.leaderless += report.seeks_leader ? 1 : -1;
   if (report.removed && !before.removed) ports_.on_removed(group_, identity_.self.directory, report.displaced);
 }

@@ -60,6 +60,7 @@ class Ports {
   std::atomic<int64_t> leaders{0};
   std::atomic<int64_t> committing{0};
   std::atomic<int64_t> applying{0};
+  std::atomic<int64_t> catching_up{0};
   std::atomic<int64_t> leaderless{0};
   std::atomic<bool> draining{false};
   std::atomic<bool> yields{false};  // it is draining or sick, and another host could lead
@@ -117,6 +118,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   // A host has thousands of idle groups.
   [[nodiscard]] absl::Duration IdlePeriod(absl::Duration /*alone*/) const override { return absl::Minutes(1); }
   void Measure(absl::FunctionRef<void(quorum::QuorumMetrics&)> note) override { note(*ports_.metrics); }
+  [[nodiscard]] bool is_catching_up() const override { return ports_.catching_up > 0; }
   [[nodiscard]] uint64_t CountGroups() const override { return ports_.size(); }
   [[nodiscard]] uint64_t CountHosts() const override { return 1 + ports_.links->Describe().size(); }
   [[nodiscard]] int16_t LevelOfHosts() const override { return ports_.links->LevelOfAll(); }

@@ -32,6 +32,7 @@ class SoleTenant final : public Tenancy {
   [[nodiscard]] bool is_short_of_memory() const override { return false; }
   [[nodiscard]] Instant Stretch(Instant /*now*/, Instant deadline) const override { return deadline; }
   [[nodiscard]] bool is_crowded() const override { return false; }
+  [[nodiscard]] bool is_catching_up() const override { return false; }
   [[nodiscard]] uint64_t CountGroups() const override { return 1; }
   [[nodiscard]] uint64_t CountHosts() const override { return 1; }
   [[nodiscard]] int16_t LevelOfHosts() const override { return kQuorumLevelMax; }

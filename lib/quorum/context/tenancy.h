@@ -55,8 +55,9 @@ class Tenancy {
     size_t bytes = 0;        // of the log's tail, the queued proposals and the records being applied
     int16_t level = 0;
     bool seeks_leader = false;
-    bool commits = false;  // it leads, and has uncommitted records
-    bool applies = false;  // committed records wait for its state machine
+    bool commits = false;     // it leads, and has uncommitted records
+    bool applies = false;     // committed records wait for its state machine
+    bool catches_up = false;  // they do, and it isn't ready yet
   };
   // The right to read data for a peer. It ends with its last copy.
   using Turn = std::shared_ptr<void>;
@@ -78,6 +79,8 @@ class Tenancy {
   [[nodiscard]] virtual Instant Stretch(Instant now, Instant deadline) const = 0;
   // Whether many of the host's groups are committing at once.
   [[nodiscard]] virtual bool is_crowded() const = 0;
+  // Whether any group of the host is still applying what it has missed.
+  [[nodiscard]] virtual bool is_catching_up() const = 0;
   // The open groups of this host, and the hosts that it knows, itself included. They write to the same disks.
   [[nodiscard]] virtual uint64_t CountGroups() const = 0;
   [[nodiscard]] virtual uint64_t CountHosts() const = 0;

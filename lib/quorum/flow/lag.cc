@@ -21,6 +21,7 @@ constexpr absl::Duration kLagStep = absl::Milliseconds(100);
 constexpr absl::Duration kLagNoteLife = absl::Seconds(3);
 // It spans the pause between two attempts of a Raft topic's move.
 constexpr absl::Duration kNewcomerLife = absl::Seconds(15);
+constexpr int16_t kStartingHostLevel = 7;
 constexpr double kSaturatedShare = 0.7;  // a throttled leader is saturated too
 constexpr double kSpareShare = 0.5;
 
@@ -86,6 +87,7 @@ void Lag::SendNote(NodeId leader) {
   AppendLittleEndian<int64_t>((is_ready_ ? feed_.applied_end() : kNoOffset).value(), &bytes);
   AppendLittleEndian<int64_t>(sent_.reached.value(), &bytes);
   AppendLittleEndian(static_cast<uint8_t>(100 * BusyShare(sent_.at)), &bytes);
+  if (context_.tenancy.is_catching_up() && context_.core->level().committed >= kStartingHostLevel) bytes += '\1';
   link_.Ask(leader, SideTopic::kLag, bytes);
 }
 
@@ -95,6 +97,7 @@ void Lag::Receive(const SideMessage& message) {
   Note note{.applied = Offset(in.Take<int64_t>()), .at = context_.Now()};
   note.reached = Offset(in.Take<int64_t>());
   note.busy_share = in.Take<uint8_t>() / 100.0;
+  note.is_starting = note.applied == kNoOffset || !in.AtEnd();
   if (!in.ok() || note.reached < Offset(0) || note.reached > context_.core->log_end().end) return;
   if (context_.core->role() != ReplicaRole::kLeader || context_.core->epoch() != epoch_) return;
   if (const Note* const last = NoteOf(message.from.replica)) note.lag_before = LagAt(note.at, last->reached);
@@ -192,8 +195,8 @@ void Lag::WatchFollowers(Instant now) {
     } else if (votes && note != nullptr) {
       slow_voter = replica.key.id;
     }
-    // A host's quiet groups get ready long before its backlog is gone, so the wait outlasts that moment.
-    if (votes && note != nullptr && note->applied == kNoOffset) ExpectNewcomer(replica.key.id);
+    // A host's quiet groups get ready long before its backlog is gone, and then fall behind again for the others.
+    if (votes && note != nullptr && note->is_starting) ExpectNewcomer(replica.key.id);
     if (note == nullptr || (!votes && !newcomers_.contains(replica.key.id))) continue;
     if (const std::optional<Review> review = ReviewOf(now, replica.key, *note)) {
       reviews.emplace(replica.key, *review);

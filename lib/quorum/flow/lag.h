@@ -58,6 +58,7 @@ class Lag {
     Offset applied = kNoOffset;  // kNoOffset until the sender is ready
     Offset reached = kNoOffset;  // as in CommitFeed
     double busy_share = 0;
+    bool is_starting = false;  // the sender, or another group of its host, isn't ready yet
     Instant at = {};
     absl::Duration lag_before = {};  // just before this note arrived
   };
