@@ -38,6 +38,7 @@ struct TestRelease {
   const bool* has_room = nullptr;  // null: always
   std::function<void()> during_migration = {};
   std::map<std::string, std::string> settings = {};
+  const uint64_t* trial_room = nullptr;  // if it is set, a trial of a record needs so many bytes as its number says
 };
 
 // A migration is a number, like a record. So the list of applied numbers shows what ran, and in which order.
@@ -69,6 +70,14 @@ class MigratingAdder final : public DiskStateMachine {
   absl::Status CheckRoomForMigration(int32_t) override {
     return release_.has_room == nullptr || *release_.has_room ? absl::OkStatus() : absl::ResourceExhaustedError("1 MB");
   }
+  [[nodiscard]] bool has_trials() const override { return release_.trial_room != nullptr; }
+  absl::StatusOr<TrialResult> TryRecords(absl::Span<const CommittedRecord> records,
+                                         const TrialLimits& limits) override {
+    if (std::stoull(std::string(records.front().data)) <= limits.bytes_max) return TrialResult();
+    return TrialResult{true, absl::ResourceExhaustedError(absl::StrCat("at most ", limits.bytes_max))};
+  }
+  uint64_t MeasureDatabaseRoom() override { return *release_.trial_room; }
+  absl::Status ApplyLoggedKey(Offset /*offset*/, absl::string_view /*key*/) override { return absl::OkStatus(); }
   absl::StatusOr<std::string> DigestForComparison() override { return absl::StrCat(adder_.sum); }
   absl::StatusOr<OpenedDatabase> Open() override {
     absl::StatusOr<OpenedDatabase> opened = database_.Open();
@@ -499,6 +508,21 @@ TEST_CASE("A member that a long migration holds up says so", "[quorum][releases]
   cluster.At(1).machine->on_apply = [&](size_t /*records*/) { take_long(); };
   cluster.Write(1, "1").IgnoreError();
   CHECK_THAT(complaint, !matchers::Contains("migration"));
+}
+
+TEST_CASE("A leader that has been idle asks for the voters' room before a large write", "[quorum]") {
+  const uint64_t plenty = uint64_t{1} << 40;
+  uint64_t room = plenty;
+  ReleasesCluster cluster({.migrations = {"1"}, .trial_room = &plenty});
+  const int follower = cluster.AwaitLeader() % 3 + 1;
+  cluster.Roll({.migrations = {"1"}, .trial_room = &room}, {follower});
+  const int leader = cluster.AwaitLeader();
+  REQUIRE(leader != follower);
+  REQUIRE(cluster.Write(leader, "4000000").ok());
+  cluster.Await([] { return false; }, absl::Minutes(1));
+  room = 9'000'000;
+  CHECK_THAT(cluster.Write(leader, "4000000").ToString(), matchers::Contains("at most 3000000"));
+  CHECK(cluster.Write(leader, "2000000").ok());
 }
 
 }  // namespace

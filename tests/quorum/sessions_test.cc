@@ -117,9 +117,9 @@ TEST_CASE("Old results are evicted at the size limit, but their proposals are st
   CHECK(table.result_bytes() == 0);
 }
 
-class ListedRecords final : public SnapshotRecords {
+class EncodedTable final : public SnapshotRecords {
  public:
-  explicit ListedRecords(std::vector<std::string> records) : records_(std::move(records)) {}
+  explicit EncodedTable(std::vector<std::string> records) : records_(std::move(records)) {}
   absl::StatusOr<std::optional<absl::string_view>> Next() override {
     if (next_ == records_.size()) return std::nullopt;
     return records_[next_++];
@@ -143,7 +143,7 @@ TEST_CASE("A small result outlasts other sessions' large ones, also in a snapsho
   for (uint64_t sequence = 0; sequence < 80; ++sequence) {
     table.Remember({greedy, sequence, 0}, {++offset, Epoch(1), {std::string(1'000'000 + sequence, 'r')}});
     if (sequence != 40) continue;
-    ListedRecords records(table.Encode());
+    EncodedTable records(table.Encode());
     const size_t count = records.size();
     REQUIRE(table.Load(records, count).ok());
   }

@@ -6,6 +6,7 @@ acknowledged write exactly once.
 
 import argparse
 import random
+import select
 import sqlite3
 import subprocess
 import threading
@@ -191,9 +192,12 @@ def overflow_the_stack(members: Members) -> None:
     require(not answer, f"creating the index gives {answer}")
     searcher = Client(members, *IDS).process
     searcher.stdin.write(f"DELETE FROM words WHERE words MATCH 'a{' NOT b' * 200_000}'\n")
-    searcher.stdin.close()
-    processes = [searcher, *members.processes.values()]
-    wait_until("the search ends", lambda: any(process.poll() is not None for process in processes))
+
+    def has_ended() -> bool:
+        has_answer = bool(select.select([searcher.stdout], [], [], 0)[0])
+        return has_answer or any(process.poll() is not None for process in members.processes.values())
+
+    wait_until("the search ends", has_ended)
     searcher.kill()
     searcher.wait()
     members.kill(*IDS)

@@ -213,7 +213,8 @@ TEST_CASE("A program that lacks or has edited an applied migration is refused") 
   {
     SqlReplica newer({.directory = root / "newer", .migrations = {kShopTables, ""}});
     REQUIRE(newer.Open().ok());
-    REQUIRE(newer.Migrate(1) + newer.Migrate(2) == "");
+    REQUIRE(newer.Migrate(1) == "");
+    REQUIRE(newer.Migrate(2) == "");
   }
   CHECK_THAT(OpeningOf({.directory = root / "newer", .migrations = {kShopTables}}),
              matchers::Contains("which this program lacks"));

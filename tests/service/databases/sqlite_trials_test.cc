@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "absl/time/clock.h"
 #include "base/awaited.h"
 #include "quorate/blocking.h"
 #include "quorate/test_quorum.h"
@@ -145,17 +144,6 @@ TEST_CASE("An endless timer pauses for longer than it has run, until it is remov
   CHECK_FALSE(testing::WaitUntil([&] { return three.CountEndlessRuns() > runs; }, absl::Seconds(2)));
   REQUIRE(three.Write("DELETE FROM archive;;INSERT INTO archive (rowid, b) VALUES (2, 'DELETE FROM archive')").ok());
   CHECK(testing::WaitUntil([&] { return three.Read(1, "SELECT count(*) FROM archive") == "0"; }, absl::Seconds(30)));
-}
-
-TEST_CASE("A leader that has been idle asks for the voters' room before a large write", "[slow]") {
-  const TriedQuorum three;
-  const int leader = three.quorum->leader().value();
-  absl::SleepFor(absl::Seconds(5));  // until the leader has stopped asking
-  three.replica(leader % 3 + 1).room = 9'000'000;
-  absl::SleepFor(absl::Seconds(6));  // until its answers are old
-  CHECK_THAT(three.Write("INSERT INTO archive SELECT a, zeroblob(4000) FROM t").ToString(),
-             matchers::Contains("more than 3000000 bytes"));
-  CHECK(three.Write("INSERT INTO archive SELECT a, zeroblob(2000) FROM t").ok());
 }
 
 TEST_CASE("A forgotten join is stopped at a third of the fullest voter's room, and gives the space back") {
