@@ -19,6 +19,7 @@
 #include "quorum/snapshot_support.h"
 #include "quorum/state/refusals.h"
 #include "quorum/state/state_versions.h"
+#include "quorum/state/trial_order.h"
 #include "storage/identity_files.h"
 #include "storage/layout.h"
 #include "support/catch.h"
@@ -521,6 +522,7 @@ TEST_CASE("A leader that has been idle asks for the voters' room before a large 
   REQUIRE(cluster.Write(leader, "4000000").ok());
   cluster.Await([] { return false; }, absl::Minutes(1));
   room = 9'000'000;
+  cluster.Await([] { return false; }, 2 * kRoomPeriod);
   CHECK_THAT(cluster.Write(leader, "4000000").ToString(), matchers::Contains("at most 3000000"));
   CHECK(cluster.Write(leader, "2000000").ok());
 }
