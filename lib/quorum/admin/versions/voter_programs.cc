@@ -225,15 +225,14 @@ void VoterPrograms::Respond(const SideMessage& question) {
   AppendLittleEndian(static_cast<uint8_t>(stance), &bytes);
   PutSized(program_ == nullptr ? "" : program_->release(), &bytes);
   if (stance == Stance::kLacksRoom) PutSized(rooms_[migration].lack, &bytes);
-  if (settings_hash != 0 && program_ != nullptr) {
+  const bool tells_room = calls_.trials().is_enabled() && context_.core->level().committed >= kDatabaseKeyLevel;
+  if (program_ != nullptr && (settings_hash != 0 || tells_room)) {
     const DatabaseSettings& own = program_->settings();
-    PutSized(own.hash() == settings_hash ? "" : own.bytes(), &bytes);
-    if (calls_.trials().is_enabled() && context_.core->level().committed >= kDatabaseKeyLevel) {
-      if (HasNewRoom()) {
-        AppendLittleEndian(database_room_.bytes, &bytes);
-      } else {
-        awaiting_room_[question.from.replica.id] = LaterResponse(question);
-      }
+    PutSized(settings_hash == 0 || own.hash() == settings_hash ? "" : own.bytes(), &bytes);
+    if (tells_room && HasNewRoom()) {
+      AppendLittleEndian(database_room_.bytes, &bytes);
+    } else if (tells_room) {
+      awaiting_room_[question.from.replica.id] = LaterResponse(question);
     }
   }
   link_.Answer(question.from, SideTopic::kProgram, bytes);
