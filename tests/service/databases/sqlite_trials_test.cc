@@ -98,7 +98,8 @@ TEST_CASE("A record that would halt every member is refused, and never enters th
   const TriedQuorum three;
   for (const auto& [text, why] :
        {std::pair{"DELETE FROM t;;SELECT misspelt FROM t", "no such column"}, std::pair{"throw", "threw a bug"},
-        std::pair{"client:INSERT INTO words (rowid, a) SELECT random() % 1000000000000, term FROM terms", "abort"}}) {
+        std::pair{"client:INSERT INTO words (rowid, a) SELECT random() % 1000000000000, term FROM terms",
+                  "fts5vocab"}}) {
     for (const int id : {1, 2, 3}) {
       const absl::Status status = three.quorum->member(id)->Write(text, kTrialTestWait).status();
       CHECK(ReasonOf(status) == Reason::kRefused);
@@ -107,6 +108,19 @@ TEST_CASE("A record that would halt every member is refused, and never enters th
     }
   }
   CHECK(three.Read(2, "SELECT count(*) FROM t") == "1000");
+  three.CheckGoesOn();
+}
+
+TEST_CASE("No statement changes a full-text index while it reads that index's vocabulary") {
+  const TriedQuorum three;
+  REQUIRE(three.Write("CREATE VIRTUAL TABLE others USING fts5 (a);;CREATE VIEW shown AS SELECT term FROM terms").ok());
+  for (const char* const text :
+       {"INSERT INTO Words SELECT term FROM shown LIMIT 1", "DELETE FROM words WHERE a IN (SELECT term FROM terms)",
+        "CREATE VIRTUAL TABLE v USING FTS5VOCAB ('Others', row);;INSERT INTO others SELECT count(*) FROM v"}) {
+    CHECK_THAT(three.Write(text).ToString(), matchers::Contains("fts5vocab"));
+  }
+  CHECK(three.Write("INSERT INTO others SELECT term FROM terms;;INSERT INTO words SELECT a FROM others").ok());
+  CHECK(three.Read(2, "SELECT count(*) FROM words") == "2000");
   three.CheckGoesOn();
 }
 

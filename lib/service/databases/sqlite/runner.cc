@@ -32,6 +32,7 @@ void SqlRunner::SetAuthorizer() {
     auto& runner = *static_cast<SqlRunner*>(self);
     if (action == SQLITE_INSERT && IsNamedAsFts5Settings(first))
       runner.may_have_configured_ |= !runner.virtual_tables_ || runner.virtual_tables_->HasFts5Settings(first);
+    if (runner.MustCheckVocabularies()) runner.uses_.Note(action, first);
     SqlScope* const scope = runner.scope_;
     return scope == nullptr ? SQLITE_OK : AuthorizeSql(*scope, action, first, second, database);
   };
@@ -206,15 +207,33 @@ absl::Status SqlRunner::FailureOfCached(const std::string& text) {
   return scope_->verdict();
 }
 
+// Only a trial checks them, so logged records keep their verdicts.
+bool SqlRunner::MustCheckVocabularies() const {
+  return scope_ != nullptr && SqlTrial::Running() != nullptr &&
+         (scope_->changes_schema || (virtual_tables_ && virtual_tables_->has_vocabularies()));
+}
+
+void SqlRunner::CheckPrepared(sqlite3_stmt* statement) {
+  CheckSqlStatement(*scope_, statement);
+  if (!MustCheckVocabularies() || !IsRowKeyword(scope_->keyword) || uses_.read.empty() || uses_.changed.empty()) return;
+  if (virtual_tables_ && !scope_->changes_schema)
+    return scope_->fault.Update(virtual_tables_->CheckVocabularies(uses_));
+  SqlScope* const scope = std::exchange(scope_, nullptr);
+  const absl::StatusOr<VirtualTables> tables = VirtualTables::Read(db_);
+  scope_ = scope;
+  scope->fault.Update(tables.ok() ? tables->CheckVocabularies(uses_) : tables.status());
+}
+
 absl::StatusOr<SqliteStatement> SqlRunner::PrepareOne(const std::string& text) {
   const char* rest = nullptr;
+  uses_ = {};
   SqliteStatement statement = PrepareSqlite(db_, text.c_str(), &rest);
   if (statement == nullptr && SqliteCode(db_) != SQLITE_OK) return FailureToPrepare();
   if (statement == nullptr || absl::string_view(rest).find_first_not_of("; \t\r\n") != absl::string_view::npos) {
     return absl::InvalidArgumentError("SQLite: RunSql takes exactly one statement");
   }
   if (scope_ == nullptr) return statement;
-  CheckSqlStatement(*scope_, statement.get());
+  CheckPrepared(statement.get());
   if (!scope_->verdict().ok()) return scope_->verdict();
   return statement;
 }
@@ -291,10 +310,11 @@ void SqlRunner::RunScript(const std::string& text, OnRow on_row, OnRow before_st
   if (text.find('\0') != std::string::npos) scope.Refuse("the text has a NUL byte");
   for (const char* rest = text.c_str(); *rest != '\0' && scope.verdict().ok();) {
     scope.keyword = FirstSqlToken(rest);
+    uses_ = {};
     const SqliteStatement statement = PrepareSqlite(db_, rest, &rest);
     if (statement == nullptr && SqliteCode(db_) != SQLITE_OK) Blame(scope);
     if (statement == nullptr) continue;
-    CheckSqlStatement(scope, statement.get());
+    CheckPrepared(statement.get());
     scope.fault.Update(SqlTrial::CheckRunning());
     scope_ = nullptr;
     if (scope.verdict().ok()) before_step(statement.get());

@@ -80,6 +80,9 @@ class SqlRunner {
   void RefuseAutomerge(SqlScope& scope);
   [[nodiscard]] bool IsMistakeInScope() const;
   void ForgetStatements();
+  [[nodiscard]] bool MustCheckVocabularies() const;
+  // For the statement that was prepared last.
+  void CheckPrepared(sqlite3_stmt* statement);
   absl::StatusOr<SqliteStatement> PrepareOne(const std::string& text);
   bool Step(sqlite3_stmt* statement, OnRow on_row);
   bool EnlistVirtualTables();
@@ -95,6 +98,7 @@ class SqlRunner {
   bool must_read_schema_ = false;
   bool may_have_configured_ = true;              // a full-text index, since the last record began
   std::optional<VirtualTables> virtual_tables_;  // unknown from a change of the schema until the next record
+  TableUses uses_;                               // since the last prepare began, if MustCheckVocabularies
   ExtendedSqlCodes codes_;
   SqlFunctions functions_;
   RowHashes row_hashes_;
