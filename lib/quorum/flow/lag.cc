@@ -73,7 +73,9 @@ void Lag::SendNoteIfDue(const CatchUp& catch_up) {
   if (context_.owner == QuorumOwner::kController || context_.owner == QuorumOwner::kBroker) return;  // never paced
   if (context_.core->role() != ReplicaRole::kFollower || feed_.loading()) return;
   const bool lags = is_working_ && (!catch_up.is_done() || catch_up.Lag() >= raft::kBusyLag / 2);
-  if ((!lags && !owes_last_note_) || feed_.reached() == sent_.reached) return;
+  // The leader takes this follower for busy until its next fetch, even if the lag has needed no new note.
+  owes_last_note_ |= lags;
+  if (!owes_last_note_ || feed_.reached() == sent_.reached) return;
   if (is_working_ && context_.Now() < sent_.at + kLagStep) return;
   const NodeId leader = context_.core->leader().id;
   if (leader == kNoNode) return;

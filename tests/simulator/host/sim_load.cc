@@ -176,9 +176,12 @@ class LoadScene {
   }
 
   bool IsInSync() {
-    return std::ranges::all_of(world_.hosts, [](SimHost& sim) {
-      return sim.host != nullptr &&
-             WhatBlocks(sim.host->survey().NewHealth(sim.host->Describe()).problems, Blocks::kNextStop).empty();
+    return std::ranges::all_of(world_.hosts, [this](SimHost& sim) {
+      if (sim.host == nullptr) return false;
+      const std::string causes =
+          WhatBlocks(sim.host->survey().NewHealth(sim.host->Describe()).problems, Blocks::kNextStop);
+      if (!causes.empty()) world_.Say("load: not in sync: " + causes);
+      return causes.empty();
     });
   }
 
