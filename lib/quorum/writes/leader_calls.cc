@@ -217,13 +217,14 @@ void LeaderCaller::Step(absl::Duration apply_wait) {
 // M-73: a write also waits for this member's state machine, which the leader's admission doesn't see. A write that is
 // in doubt goes on, because it may have been applied already.
 void LeaderCaller::HoldHastyWrites(Instant now, absl::Duration apply_wait) {
+  // The leader allows for an ordinary backlog itself. A longer one may still grow, and is then measured too low.
+  const absl::Duration excess = std::max(apply_wait - raft::kBusyLag, absl::ZeroDuration());
   absl::Status refusal;
   std::erase_if(unsent_, [&](uint64_t id) {
     Pending& call = calls_.at(id);
     if (call.kind != CallKind::kPropose || call.refusals < call.attempts) return false;
-    if (2 * apply_wait < call.deadline - now) {
-      // The leader allows for an ordinary backlog itself.
-      call.reserve = 2 * std::max(apply_wait - raft::kBusyLag, absl::ZeroDuration());
+    if (2 * apply_wait + excess < call.deadline - now) {
+      call.reserve = 2 * excess;
       return false;
     }
     if (refusal.ok()) {
