@@ -248,6 +248,22 @@ TEST_CASE("A quorum that begins in the middle of a roll serves with the common m
   CHECK(cluster.LaterSum() == 101);
 }
 
+TEST_CASE("M-241: a new quorum runs its migrations without a voter that is lost", "[quorum][releases]") {
+  ReleasesCluster cluster({{"100", "200"}});
+  int leader = 0;
+  REQUIRE(cluster.Await([&] {
+    for (const int id : {1, 2, 3}) leader = cluster.At(id).node->Describe().role == ReplicaRole::kLeader ? id : leader;
+    return leader != 0;
+  }));
+  const int lost = leader % 3 + 1;
+  cluster.Crash(lost);
+  cluster.executor().RunFor(absl::Seconds(1));
+  REQUIRE(cluster.At(leader).machine->sum == 0);
+  CHECK(cluster.LaterSum(leader) == 300);
+  CHECK(cluster.Write(leader, "1").ok());
+  CHECK_THAT(cluster.RefusalOf(lost, {{"100"}}), matchers::Contains("needs migration 2, and this program has 1"));
+}
+
 TEST_CASE("A new quorum whose migration fails says so, and takes no write", "[quorum][releases]") {
   ReleasesCluster cluster({{"-1"}});
   CHECK_THAT(cluster.Write(1, "1").ToString(), matchers::Contains("migration 1: it has failed: no debts"));

@@ -190,9 +190,10 @@ bool VoterPrograms::Ask() {
   AppendLittleEndian(program_->settings().hash(), &question);
   bool is_open = awaits_migration;
   for (const NodeId peer : others) {
-    const Answer& known = answers_[peer];
+    Answer& known = answers_[peer];
     if (!awaits_migration && known.asked_at.has_value() && known.compared_at >= feed_.applied_end()) continue;
     link_.Ask(peer, SideTopic::kProgram, question);
+    if (!known.silent_since.has_value()) known.silent_since = context_.Now();
     is_open |= peers_.IsConnected(peer);
   }
   return is_open;
@@ -259,6 +260,7 @@ void VoterPrograms::Receive(const SideMessage& message) {
   if (!in.ok() || asked == answers_.end() || asked->second.asked_at > asked_at) return;
   Answer& answer = asked->second;
   answer.asked_at = asked_at;
+  answer.silent_since.reset();
   answer.migration = migration;
   answer.stance = stance;
   answer.lack_of_room = std::string(lack);
@@ -286,6 +288,19 @@ VoterPrograms::Stance VoterPrograms::StanceOf(NodeId peer) const {
   return is_fresh || answer.stance != Stance::kHas ? answer.stance : Stance::kUnknown;
 }
 
+// A new quorum serves nothing before its migrations (M-242), so one lost voter would stop it for good. If that voter
+// returns with a program that lacks them, it alone stops (M-240).
+bool VoterPrograms::MayGoWithout(NodeId peer) const {
+  const auto found = answers_.find(peer);
+  if (context_.awaited_migration.empty() || found == answers_.end() || StanceOf(peer) != Stance::kUnknown) return false;
+  if (context_.Now() - found->second.silent_since.value_or(context_.Now()) < kProgramAnswerLife) return false;
+  const std::vector<Voter>& voters = context_.core->voters();
+  const auto consents = [this](const Voter& voter) {
+    return voter.key.id == context_.options.self.id || StanceOf(voter.key.id) == Stance::kHas;
+  };
+  return 2 * std::ranges::count_if(voters, consents) > std::ssize(voters);
+}
+
 std::string VoterPrograms::FindLastingObstacle() const {
   const auto lacks_room = [](NodeId node, const std::string& why) {
     return absl::StrCat("node ", node.value(), " lacks the room for it: ", why);
@@ -308,7 +323,7 @@ std::string VoterPrograms::FindObstacle() const {
   if (std::string lasting = FindLastingObstacle(); !lasting.empty()) return lasting;
   for (const NodeId peer : OtherVoters()) {
     const Stance stance = StanceOf(peer);
-    if (stance == Stance::kHas) continue;
+    if (stance == Stance::kHas || MayGoWithout(peer)) continue;
     const std::string node = absl::StrCat("node ", peer.value());
     if (stance == Stance::kLacks) return node + " runs a program that lacks it";
     if (stance == Stance::kHolds) return node + " holds it with migrations_max";

@@ -53,7 +53,8 @@ class VoterPrograms {
  private:
   enum class Stance : uint8_t { kUnknown = 0, kHas = 1, kLacks = 2, kHolds = 3, kDiffers = 4, kLacksRoom = 5 };
   struct Answer {
-    std::optional<Instant> asked_at = {};  // nullopt once the peer has connected anew
+    std::optional<Instant> asked_at = {};      // nullopt once the peer has connected anew
+    std::optional<Instant> silent_since = {};  // of the first question that it hasn't answered
     int32_t migration = 0;
     Stance stance = Stance::kUnknown;
     std::string release = {};
@@ -82,6 +83,7 @@ class VoterPrograms {
   [[nodiscard]] std::set<NodeId> OtherVoters() const;
   [[nodiscard]] bool IsUp(NodeId peer) const;
   [[nodiscard]] Stance StanceOf(NodeId peer) const;
+  [[nodiscard]] bool MayGoWithout(NodeId peer) const;
   [[nodiscard]] std::optional<uint64_t> EffectsBelow(Offset end) const;
   [[nodiscard]] Stance StanceByRoom(int32_t migration) const;
   // An obstacle that the end of a roll doesn't remove; empty if there is none.
