@@ -1,6 +1,7 @@
 #include "multiraft/budgets/turns.h"
 
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -43,6 +44,19 @@ TEST_CASE("Turns keep to their capacity, and pass stuck ones one at a time", "[m
   turns.Stop();
   shares.clear();
   CHECK(begun() == 0);
+}
+
+TEST_CASE("Urgent groups get every other turn", "[multiraft]") {
+  testing::simulator::Scheduler scheduler(1);
+  testing::simulator::Machine machine(&scheduler, 0, 1, {});
+  const std::unique_ptr<Executor> executor = machine.executors()->MakeSerial("");
+  Turns turns(executor.get(), {[] { return uint64_t{1}; }});
+  std::string order;
+  for (const char name : std::string("abcdXYZ"))
+    turns.Await([&order, name](const std::shared_ptr<quorum::Share>&) { order += name; }, name < 'a');
+  while (scheduler.RunNext(scheduler.now() + absl::Seconds(1))) {
+  }
+  CHECK(order == "XaYbZcd");
 }
 
 }  // namespace

@@ -57,6 +57,19 @@ TEST_CASE("M-73: a write needs twice its wait, unless one stall has caused that"
   CHECK(rounds.window.SecondsNeeded(20) < 0.201);
 }
 
+TEST_CASE("M-73: records that are applied during a commit don't make a backlog look cheap", "[quorum][window]") {
+  WriteWindow window(kInitialWindow.records, /*has_fixed_cost=*/true);
+  Instant now;
+  for (int round = 0; round < 2; ++round) {
+    WriteWindow::Ticket ticket = window.OnAppend(now, 2, 1);
+    ticket.drained = 2;
+    now = now + absl::Milliseconds(30);
+    window.OnFinish(now, ticket, absl::ToInt64Nanoseconds(absl::Milliseconds(10)));
+  }
+  CHECK(window.SecondsNeeded(12) > 0.199);
+  CHECK(window.SecondsNeeded(12) < 0.201);
+}
+
 TEST_CASE("M-175: the batches of stuck groups leave a host's window to the others", "[quorum][window]") {
   testing::ManualClock clock;
   testing::ManualExecutor apply(&clock);

@@ -54,8 +54,7 @@ struct WorkloadTrial {
   std::function<std::function<bool()>()> change_voter;  // replaces member 2; the result tells whether that has ended
   std::function<void(const std::string&)> trace;
   TrialTimer* timer = nullptr;
-  absl::Duration per_write;     // the capacity is one write in this time
-  int unknown_percent_max = 5;  // of a slower voter's own callers
+  absl::Duration per_write;  // the capacity is one write in this time
 
   // Returns what went wrong, or "".
   [[nodiscard]] std::string Run(LoadPattern pattern) const {
@@ -173,7 +172,7 @@ struct WorkloadTrial {
     Repeat(130, kSpan, step);
     const int64_t percent = PercentOfCapacity(others->succeeded + own->succeeded - before, kSpan);
     const bool is_named = reports("voter_behind");
-    return {percent >= 90 && 100 * own->unknown <= unknown_percent_max * own->begun && is_named,
+    return {percent >= 90 && 100 * own->unknown <= 5 * own->begun && is_named,
             absl::StrCat("beside a slower voter, which health ", is_named ? "names, " : "doesn't name, ", percent,
                          " % of the capacity succeeds; at that voter, ", own->Text())};
   }

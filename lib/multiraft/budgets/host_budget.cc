@@ -121,7 +121,9 @@ void HostBudget::Check() {
 
 // ---- For the groups ----
 
-void HostBudget::Await(Work work, quorum::ShareTaker take) { TurnsOf(work).Await(std::move(take)); }
+void HostBudget::Await(Work work, quorum::ShareTaker take) {
+  TurnsOf(work).Await(std::move(take), work == Work::kUrgentWindow);
+}
 
 // No event says that the throttle's pause has ended.
 bool HostBudget::HasRoomInWindow() {

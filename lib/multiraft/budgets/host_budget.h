@@ -104,8 +104,8 @@ class HostBudget final : public quorum::HostResources {
   Turns comparisons_;
   Turns awaited_comparisons_;
   const std::array<Turns*, quorum::kWorkKinds> by_work_ = {
-      &records_,   &records_, &replays_,      &replays_, &snapshots_,   &checkpoints_,
-      &downloads_, &appends_, &large_trials_, &scrubs_,  &comparisons_, &awaited_comparisons_};
+      &records_, &records_, &replays_,      &replays_, &snapshots_,   &checkpoints_,        &downloads_,
+      &appends_, &appends_, &large_trials_, &scrubs_,  &comparisons_, &awaited_comparisons_};
 
   uint64_t free_before_checkpoint_ = 0;  // when the checkpoints last moved; `work_` has it
   Instant offer_appends_at_;             // `work_` has it

@@ -24,18 +24,18 @@ class Turns::Turn final : public quorum::Share {
   uint64_t size_;
 };
 
-void Turns::Await(quorum::ShareTaker take) {
+void Turns::Await(quorum::ShareTaker take, bool is_urgent) {
   {
     const MutexLock lock(mutex_);
     if (is_stopped_) return;
-    waiting_.push_back(std::move(take));
+    (is_urgent ? urgent_ : waiting_).push_back(std::move(take));
   }
   Offer();
 }
 
 void Turns::Offer() {
   const MutexLock lock(mutex_);
-  if (!waiting_.empty() && !std::exchange(is_posted_, true)) executor_->Post([this] { BeginTurns(); });
+  if (has_waiting() && !std::exchange(is_posted_, true)) executor_->Post([this] { BeginTurns(); });
 }
 
 void Turns::BeginTurns() {
@@ -47,9 +47,11 @@ void Turns::BeginTurns() {
     const uint64_t capacity = rules_.capacity();
     const uint64_t size = rules_.size ? rules_.size() : 1;
     RelockableLock lock(mutex_);
-    if (waiting_.empty() || capacity == 0 || (used_ >= capacity && used_ > stuck_)) return;
-    quorum::ShareTaker take = std::move(waiting_.front());
-    waiting_.pop_front();
+    if (!has_waiting() || capacity == 0 || (used_ >= capacity && used_ > stuck_)) return;
+    was_urgent_ = waiting_.empty() || (!was_urgent_ && !urgent_.empty());
+    std::deque<quorum::ShareTaker>& queue = was_urgent_ ? urgent_ : waiting_;
+    quorum::ShareTaker take = std::move(queue.front());
+    queue.pop_front();
     used_ += size;
     still_for_ = absl::ZeroDuration();
     lock.Unlock();
@@ -97,14 +99,16 @@ void Turns::GiveUpWaiting(uint64_t used_max) {
 
 void Turns::Stop() {
   std::deque<quorum::ShareTaker> dropped;
+  std::deque<quorum::ShareTaker> dropped_urgent;
   const MutexLock lock(mutex_);
   is_stopped_ = true;
   dropped.swap(waiting_);
+  dropped_urgent.swap(urgent_);
 }
 
 bool Turns::is_awaited() const {
   const MutexLock lock(mutex_);
-  return !waiting_.empty();
+  return has_waiting();
 }
 
 }  // namespace quorate::multiraft

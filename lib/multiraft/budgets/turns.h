@@ -32,7 +32,8 @@ class Turns {
   // `executor` begins the turns, and must stop before this object is destroyed.
   Turns(Executor* executor, Rules rules) : executor_(executor), rules_(std::move(rules)) {}
 
-  void Await(quorum::ShareTaker take);
+  // Urgent groups get every other turn, so neither they nor the others starve.
+  void Await(quorum::ShareTaker take, bool is_urgent = false);
   // Call it when the capacity may have grown.
   void Offer();
   // Reports that time has passed, or that the work of some turn has moved.
@@ -48,6 +49,7 @@ class Turns {
  private:
   class Turn;
 
+  [[nodiscard]] bool has_waiting() const QUORATE_REQUIRES(mutex_) { return !waiting_.empty() || !urgent_.empty(); }
   void BeginTurns();
   void Exchange(uint64_t before, uint64_t after);
 
@@ -55,6 +57,8 @@ class Turns {
   const Rules rules_;
   mutable Mutex mutex_;
   std::deque<quorum::ShareTaker> waiting_ QUORATE_GUARDED_BY(mutex_);
+  std::deque<quorum::ShareTaker> urgent_ QUORATE_GUARDED_BY(mutex_);
+  bool was_urgent_ QUORATE_GUARDED_BY(mutex_) = false;  // the last turn
   uint64_t used_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t stuck_ QUORATE_GUARDED_BY(mutex_) = 0;  // of `used_`
   absl::Duration still_for_ QUORATE_GUARDED_BY(mutex_);

@@ -13,6 +13,7 @@ namespace quorate::multiraft {
 Vitals Checkup::Beat(int64_t upkeep_beats) {
   TimeWrites();
   TimeApplyThreads();
+  parts_.ports->budget->window().NoteThreadWait(apply_wait_.beats() * beat_);
   const absl::Duration task_wait = std::max(upkeep_beats, apply_wait_.beats()) * beat_;
   const std::vector<Witness> peers = parts_.links->Witnesses();
   const bool is_overloaded = parts_.ports->budget->window().TakeOverload();

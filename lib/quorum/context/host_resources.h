@@ -28,6 +28,7 @@ enum class Work : uint8_t {
   kCheckpoint,         // from the capture until the copy is removed
   kDownload,           // of a whole snapshot or checkpoint
   kWindow,             // a leader waits for room in the shared window
+  kUrgentWindow,       // a second place for kWindow, which passes the others, for a timer or a short deadline
   kLargeTrial,         // a database's batch that writes much, from its trial until it is applied
   kScrub,              // one pass
   kComparison,         // of the replicas, after a start or daily

@@ -26,4 +26,8 @@ bool HostTurns::MayAppend() {
   return Take(Work::kAppend, [this] { End(Work::kAppend); });
 }
 
+void HostTurns::HurryForWindow() {
+  Take(Work::kUrgentWindow, [this] { held_[Index(Work::kWindow)] = HandOver(Work::kUrgentWindow); });
+}
+
 }  // namespace quorate::quorum

@@ -37,6 +37,8 @@ class HostTurns {
 
   // Whether a leader may append its proposals now. If not, a flush follows when it may.
   bool MayAppend();
+  // Lets the awaited turn of kWindow come early.
+  void HurryForWindow();
 
  private:
   static size_t Index(Work work) { return static_cast<size_t>(work); }

@@ -53,6 +53,12 @@ void Lag::AfterEvents(const CatchUp& catch_up) {
   if (now - watched_at_ >= kLagStep) WatchFollowers(now);
 }
 
+// A host's quiet group often has no records of its own to measure, although its next ones would wait for seconds.
+absl::Duration Lag::own_wait() const {
+  const SharedWindow* const shared = context_.tenancy.shared_window();
+  return shared == nullptr ? own_wait_ : std::max(own_wait_, shared->thread_wait());
+}
+
 void Lag::MeasureWork(bool works) {
   const Instant now = context_.Now();
   measured_end_ = feed_.reached();

@@ -48,7 +48,7 @@ class Lag {
   [[nodiscard]] NodeId awaited() const { return awaited_; }
 
   // How long this replica's own committed records have lately waited.
-  [[nodiscard]] absl::Duration own_wait() const { return own_wait_; }
+  [[nodiscard]] absl::Duration own_wait() const;
   [[nodiscard]] bool IsSaturated() const;
   // Asks the voter, and returns its last answer if that is recent.
   std::optional<bool> HasSpareTime(const ReplicaKey& voter);

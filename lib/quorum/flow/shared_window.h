@@ -56,6 +56,10 @@ class SharedWindow {
   void NoteOverload() { is_overloaded_.store(true, std::memory_order_relaxed); }
   bool TakeOverload() { return is_overloaded_.exchange(false, std::memory_order_relaxed); }
 
+  // The host's heartbeat tells how long a task lately waits for a thread.
+  void NoteThreadWait(absl::Duration wait) { thread_wait_ns_.store(absl::ToInt64Nanoseconds(wait)); }
+  [[nodiscard]] absl::Duration thread_wait() const { return absl::Nanoseconds(thread_wait_ns_.load()); }
+
   // A follower's threads serve all its groups, so one leader's throttle wouldn't help it. This one lasts for a second.
   void EngageThrottle(Instant now) { engaged_until_.store(now + kCaughtUpLag, std::memory_order_relaxed); }
   // One of the threads has just ended `work`, for a group that this host leads or follows.
@@ -75,6 +79,7 @@ class SharedWindow {
   const std::function<void()> on_room_;
   std::atomic<bool> is_overloaded_{false};
   std::atomic<bool> is_probing_{false};
+  std::atomic<int64_t> thread_wait_ns_{0};
   std::atomic<Instant> engaged_until_{Instant()};
   std::atomic<Instant> contended_until_{Instant()};
   Mutex mutex_;

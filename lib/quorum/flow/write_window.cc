@@ -30,7 +30,8 @@ double WriteWindow::SecondsNeeded(int64_t ahead, int64_t batch) const {
     const auto scale = [&](int64_t amount) {
       return fixed + (sample.waited - fixed) * static_cast<double>(std::max(amount, floor() / 2)) / sample.ahead;
     };
-    return std::min(scale(ahead), std::max({sample.waited, kTargetSeconds, std::min(scale(batch), target)}));
+    return std::min(scale(std::max(ahead - sample.drained, batch)),
+                    std::max({sample.waited, kTargetSeconds, std::min(scale(batch), target)}));
   };
   const double older = expected(samples_[0]);
   const double newer = expected(samples_[1]);
@@ -56,7 +57,8 @@ void WriteWindow::OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns,
     probe_at_ = now + kReviewPeriod;
   }
   if (ticket.at >= sampled_at_) {
-    samples_ = {samples_[1], Sample{waited, static_cast<double>(std::max(ticket.ahead, floor() / 2))}};
+    const int64_t waiting = std::max(ticket.ahead - ticket.drained, floor() / 2);
+    samples_ = {samples_[1], Sample{waited, static_cast<double>(waiting), ticket.drained}};
     sampled_at_ = now;
   }
 

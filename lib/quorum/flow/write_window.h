@@ -35,6 +35,7 @@ class WriteWindow {
     Instant at = {};
     int64_t ahead = 0;        // all that was unapplied, the batch included
     bool is_minimal = false;  // no smaller window would have made it quicker
+    int64_t drained = 0;      // of `ahead`, what was applied before the batch began to wait
   };
 
   // `has_fixed_cost`: even the smallest batch may be slow, as on a long link or with a database's commit.
@@ -57,7 +58,8 @@ class WriteWindow {
   // Times are in seconds, because dividing durations takes arithmetic of 128 bits.
   struct Sample {
     double waited = 0;
-    double ahead = 1;
+    double ahead = 1;  // when the wait began
+    int64_t drained = 0;
   };
 
   [[nodiscard]] int64_t floor() const;

@@ -133,6 +133,9 @@ void Admission::Hold() {
   if (!proposals_.has_queued()) return;
   proposals_.HoldQueued();
   held_until_ = now_ + kOverloadDelay;
+  // A round of many groups, each with a patient caller's backlog, takes longer than a timer or a hasty caller can wait.
+  const bool is_urgent = proposals_.first_queued().skips_queue || proposals_.most_urgent().deadline <= now_ + kHoldMax;
+  if (is_urgent && context_.turns.Awaits(Work::kWindow)) context_.turns.HurryForWindow();
 }
 
 void Admission::NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch) {
@@ -174,6 +177,7 @@ void Admission::FinishBatches() {
   for (; committed_ < batches_.size() && batches_[committed_].end <= context_.core->high_watermark(); ++committed_) {
     OpenBatch& batch = batches_[committed_];
     batch.commit_ns = now.nanos() - batch.bytes.at.nanos();
+    batch.records.drained = batch.records.ahead - std::max(batch.end - applied_, batch.load.records);
     if (shared != nullptr) shared->OnCommit(now, batch.shared);
   }
   // A wait for a host's threads is no fixed cost. It would raise each group's target, and so all the others' waits.

@@ -210,21 +210,21 @@ void LeaderCaller::Step(absl::Duration apply_wait) {
   if (context_.stopping) return FailUnsent(local_.Refusal());
   if (leader == kNoNode) return;
   if (leader == context_.options.self.id) return ServeHere(now);
-  if (apply_wait >= raft::kBusyLag / 2) HoldHastyWrites(now, apply_wait);
+  if (apply_wait > absl::ZeroDuration()) HoldHastyWrites(now, apply_wait);
   if (!unsent_.empty()) SendToLeader(now);
 }
 
 // M-73: a write also waits for this member's state machine, which the leader's admission doesn't see. A write that is
 // in doubt goes on, because it may have been applied already.
 void LeaderCaller::HoldHastyWrites(Instant now, absl::Duration apply_wait) {
-  // The leader allows for an ordinary backlog itself. A longer one may still grow, and is then measured too low.
-  const absl::Duration excess = std::max(apply_wait - raft::kBusyLag, absl::ZeroDuration());
+  // `apply_wait` is that of a round's last record. The next round's first one waits for both rounds.
+  const absl::Duration reserve = 2 * apply_wait;
   absl::Status refusal;
   std::erase_if(unsent_, [&](uint64_t id) {
     Pending& call = calls_.at(id);
     if (call.kind != CallKind::kPropose || call.refusals < call.attempts) return false;
-    if (2 * apply_wait + excess < call.deadline - now) {
-      call.reserve = 2 * excess;
+    if (reserve + apply_wait < call.deadline - now) {
+      call.reserve = reserve;
       return false;
     }
     if (refusal.ok()) {

@@ -113,9 +113,7 @@ class LoadScene {
         .change_voter = [&] { return MoveFrom(hosts[2]); },
         .trace = trial_.trace,
         .timer = &world_.timer,
-        .per_write = per_record / std::min(world_.group_count(), kApplyThreads),
-        // A quiet group sees too few of its own waits to foresee the next (docs/manual/known-issues.md).
-        .unknown_percent_max = world_.group_count() == 1 ? 5 : 20};
+        .per_write = per_record / std::min(world_.group_count(), kApplyThreads)};
     Expect(trial.Run(pattern));
   }
 
@@ -154,7 +152,16 @@ class LoadScene {
     QuorumNode* const node =
         world_.NodeOf(callers_.empty() ? LastLeader(group) : callers_[world_.random.Below(callers_.size())], group);
     if (node == nullptr) return ended(absl::UnavailableError("the host is down"));
-    callers_.empty() ? node->Propose(proposal, done) : node->Write(proposal, done);
+    if (!callers_.empty()) return node->Write(proposal, done);
+    // Propose follows no leader, so its caller does when the balancer has just moved one.
+    const Instant deadline = world_.scheduler.now() + timeout;
+    node->Propose(proposal, [&world = world_, group, proposal, done, deadline](absl::StatusOr<Proposed> result) {
+      const std::optional<StatusDetail> detail = DetailOf(result.status());
+      const bool has_moved = detail.has_value() && detail->reason == Reason::kNotLeader && detail->leader.has_value();
+      QuorumNode* const next = has_moved ? world.NodeOf(detail->leader->id.value(), group) : nullptr;
+      if (next == nullptr || world.scheduler.now() >= deadline) return done(result);
+      next->Propose({.records = proposal.records, .timeout = deadline - world.scheduler.now()}, done);
+    });
   }
 
   std::shared_ptr<OverloadTrial::Calls> Offer(absl::Duration every, absl::Duration span) {
@@ -328,9 +335,7 @@ Shape ShapeForWorkload(uint64_t seed) {
   using testing::LoadPattern;
   const auto pattern = static_cast<LoadPattern>(seed % testing::kLoadPatterns);
   const bool moves = pattern == LoadPattern::kVoterChange;
-  // docs/manual/known-issues.md says what an import does to more groups.
-  const bool needs_few = pattern == LoadPattern::kImport;
-  const std::array<size_t, 3> groups = {1, needs_few ? 6u : 12u, needs_few ? 12u : 45u};
+  const std::array<size_t, 3> groups = {1, 12, 45};
   return {.hosts = moves ? 4u : 3u,
           .groups = moves ? 1 : groups[seed / testing::kLoadPatterns % groups.size()],
           .has_usual_groups = true,
