@@ -182,7 +182,7 @@ class Engine final {
   [[nodiscard]] bool is_outvoted() const { return context_.flaw == StateFlaw::kDiffers; }  // from any thread
   void Applied(Offset end) { feed_.Applied(end); }
   void Progressed() { feed_.Progressed(); }
-  void Reached(Offset end) { feed_.Reached(end); }
+  void Reached(Offset end, bool is_inside_batch) { feed_.Reached(end, is_inside_batch); }
   void Loaded(LogPosition position) { feed_.Loaded(position); }
   [[nodiscard]] Offset applied_end() const { return feed_.applied_end(); }
   [[nodiscard]] Offset high_watermark() const;

@@ -675,7 +675,7 @@ void HostNode::Progressed() {
 
 // M-71: a slow state machine may need minutes for one group of chunks, and the callers can't wait for that.
 void HostNode::BetweenCalls(Offset end, bool is_inside_batch) {
-  engine_->RunOnStrand([this, end] { engine_->Reached(end); });
+  engine_->RunOnStrand([this, end, is_inside_batch] { engine_->Reached(end, is_inside_batch); });
   if (!is_inside_batch) AskForScheduledRecord();
   is_inside_batch ? completions_.RunLate() : completions_.RunPosted();
 }

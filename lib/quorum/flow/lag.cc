@@ -34,8 +34,7 @@ void Lag::AfterEvents(const CatchUp& catch_up) {
   const raft::EngineCore& core = *context_.core;
   const bool works = feed_.finished() < core.high_watermark();
   if (works != is_working_ || feed_.reached() != measured_end_) MeasureWork(works);
-  // The round under way may be one slow record, so it counts only after another slow one.
-  own_wait_ = catch_up.LastingLag() < raft::kBusyLag ? catch_up.LastingLag() : catch_up.Lag();
+  if (core.role() == ReplicaRole::kFollower) MeasureOwnWait(catch_up);
   is_ready_ = catch_up.has_state() && catch_up.is_done();
   if (std::exchange(epoch_, core.epoch()) != core.epoch()) {
     sent_ = {};
@@ -53,10 +52,25 @@ void Lag::AfterEvents(const CatchUp& catch_up) {
   if (now - watched_at_ >= kLagStep) WatchFollowers(now);
 }
 
-// A host's quiet group often has no records of its own to measure, although its next ones would wait for seconds.
+// A call of the state machine may take all that is committed when the last one ends. So the record that is committed
+// next waits longest.
+void Lag::MeasureOwnWait(const CatchUp& catch_up) {
+  const Offset committed = context_.core->high_watermark();
+  const bool is_idle = feed_.flushed() >= committed;
+  if (is_idle || (!timed_.at.is_infinite() && feed_.flushed() >= timed_.end)) {
+    timed_wait_ = is_idle ? absl::ZeroDuration() : context_.Now() - timed_.at;
+    timed_ = {committed + 1, Instant::Infinite()};
+  } else if (timed_.at.is_infinite() && committed >= timed_.end) {
+    timed_.at = context_.Now();
+  }
+  // The round under way may be one slow record, so it counts only after another slow one.
+  own_wait_ = std::max(timed_wait_, catch_up.LastingLag() < raft::kBusyLag ? catch_up.LastingLag() : catch_up.Lag());
+}
+
+// A host's quiet group often has no records of its own to measure. Its next one may have to wait for a thread twice.
 absl::Duration Lag::own_wait() const {
   const SharedWindow* const shared = context_.tenancy.shared_window();
-  return shared == nullptr ? own_wait_ : std::max(own_wait_, shared->thread_wait());
+  return shared == nullptr ? own_wait_ : std::max(own_wait_, 2 * shared->thread_wait());
 }
 
 void Lag::MeasureWork(bool works) {

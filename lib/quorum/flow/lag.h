@@ -47,7 +47,7 @@ class Lag {
   // The replica for which the leader is throttled; kNoNode if it isn't.
   [[nodiscard]] NodeId awaited() const { return awaited_; }
 
-  // How long this replica's own committed records have lately waited.
+  // How long this replica's own committed records have lately waited, at worst.
   [[nodiscard]] absl::Duration own_wait() const;
   [[nodiscard]] bool IsSaturated() const;
   // Asks the voter, and returns its last answer if that is recent.
@@ -73,6 +73,7 @@ class Lag {
     bool gains = true;
   };
 
+  void MeasureOwnWait(const CatchUp& catch_up);
   void MeasureWork(bool works);
   [[nodiscard]] double BusyShare(Instant now) const;
   void SendNoteIfDue(const CatchUp& catch_up);
@@ -93,6 +94,8 @@ class Lag {
   Instant share_at_;
   Offset measured_end_;
   absl::Duration own_wait_;
+  Milestone timed_ = {{}, Instant::Infinite()};  // the record before `end` was committed then; infinite: not yet
+  absl::Duration timed_wait_;                    // of the last such record
   bool is_ready_ = false;
   bool owes_last_note_ = false;
   Note sent_;

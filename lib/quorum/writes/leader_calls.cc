@@ -5,7 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "raft/apply_backlog.h"
+#include "quorum/flow/throttle.h"
+#include "quorum/flow/write_window.h"
 
 namespace quorate::quorum {
 namespace {
@@ -217,14 +218,15 @@ void LeaderCaller::Step(absl::Duration apply_wait) {
 // M-73: a write also waits for this member's state machine, which the leader's admission doesn't see. A write that is
 // in doubt goes on, because it may have been applied already.
 void LeaderCaller::HoldHastyWrites(Instant now, absl::Duration apply_wait) {
-  // `apply_wait` is that of a round's last record. The next round's first one waits for both rounds.
-  const absl::Duration reserve = 2 * apply_wait;
+  // The wait may still grow, and it probably does at a member that isn't caught up.
+  const absl::Duration needed = apply_wait * 3 / 2 + 2 * std::max(apply_wait - kCaughtUpLag, absl::ZeroDuration());
   absl::Status refusal;
   std::erase_if(unsent_, [&](uint64_t id) {
     Pending& call = calls_.at(id);
     if (call.kind != CallKind::kPropose || call.refusals < call.attempts) return false;
-    if (reserve + apply_wait < call.deadline - now) {
-      call.reserve = reserve;
+    if (const absl::Duration left = call.deadline - now; needed < left) {
+      // A patient write doesn't spend its margin in the leader's queue.
+      call.reserve = std::clamp(left - kHoldMax / 2, apply_wait, 2 * apply_wait);
       return false;
     }
     if (refusal.ok()) {

@@ -47,7 +47,7 @@ void WritePath::AfterEvents() {
 
 void WritePath::Step() {
   if (!context_.fault.ok()) return;
-  writes_.NoteApplied(feed_.applied_end());
+  writes_.NoteApplied(feed_.flushed());
   do {
     server_.SendResults(
         [this](CallAttempt attempt, SideResult result) { caller_.OnResult(attempt, std::move(result)); });

@@ -16,8 +16,8 @@ constexpr uint64_t kOpeningTicket = UINT64_MAX;
 constexpr absl::Duration kOpeningTimeoutMin = absl::Seconds(5);
 
 // A leader admits a proposal whole or not at all. So a proposal holds only a part of what succeeds in a second, or it
-// could take longer than its writes have.
-constexpr size_t kProposalsPerPace = 8;
+// could take longer than its writes have. Its time would also pass for a fixed cost, and raise the window's target.
+constexpr size_t kProposalsPerPace = 16;
 constexpr size_t kGatheredRecordsMin = 2;
 constexpr size_t kGatheredBytesMin = 4u << 10;
 constexpr size_t kGatheredResultBytesMax = 1u << 20;

@@ -160,7 +160,7 @@ void CommitFeed::ReadCommittedFromLog() {
 void CommitFeed::Rewind() {
   ++feed_generation_;
   reading_committed_ = false;
-  handed_out_ = applied_end_ = reached_ = Offset(0);
+  handed_out_ = applied_end_ = reached_ = flushed_ = Offset(0);
   on_log_replaced_();
   rewound_chunks_ = chunks_in_flight_;
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
@@ -186,8 +186,9 @@ void CommitFeed::Applied(Offset end) {
   if (context_.dependencies.observer != nullptr) context_.dependencies.observer->OnApplied(end, /*loaded=*/false);
 }
 
-void CommitFeed::Reached(Offset end) {
+void CommitFeed::Reached(Offset end, bool is_inside_batch) {
   reached_ = end;
+  if (!is_inside_batch) flushed_ = end;
   Progressed();
 }
 

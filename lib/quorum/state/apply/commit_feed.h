@@ -44,9 +44,11 @@ class CommitFeed {
   void Applied(Offset end);
   // The sink has finished a part of its work, such as one file of a checkpoint.
   void Progressed() { apply_moved_at_ = context_.Now(); }
-  // The sink has come to `end` within its chunks. That only measures its pace: reads and snapshots wait for Applied.
-  void Reached(Offset end);
+  // The sink has come to `end` within its chunks. Reads and snapshots wait for Applied.
+  void Reached(Offset end, bool is_inside_batch);
   [[nodiscard]] Offset reached() const { return std::max(reached_, applied_end_); }
+  // The batches below it are applied whole, and committed in a database. Their writes may end.
+  [[nodiscard]] Offset flushed() const { return std::max(flushed_, applied_end_); }
   // See read_watch.h.
   void SetReadsLag(bool lag);
   void NoteTrial(TrialPace pace);
@@ -104,6 +106,7 @@ class CommitFeed {
   uint64_t handed_out_bytes_ = 0;
   Offset applied_end_;
   Offset reached_;
+  Offset flushed_;
   int chunks_in_flight_ = 0;
   std::array<size_t, kChunksInFlight> chunk_bytes_ = {};  // of those, oldest first
   size_t bytes_in_flight_ = 0;
