@@ -67,10 +67,10 @@ void Lag::MeasureOwnWait(const CatchUp& catch_up) {
   own_wait_ = std::max(timed_wait_, catch_up.LastingLag() < raft::kBusyLag ? catch_up.LastingLag() : catch_up.Lag());
 }
 
-// A host's quiet group often has no records of its own to measure. Its next one may have to wait for a thread twice.
+// A host's quiet group often has no records of its own to measure. Its next one will still wait for a thread.
 absl::Duration Lag::own_wait() const {
   const SharedWindow* const shared = context_.tenancy.shared_window();
-  return shared == nullptr ? own_wait_ : std::max(own_wait_, 2 * shared->thread_wait());
+  return shared == nullptr ? own_wait_ : std::max(own_wait_, shared->thread_wait());
 }
 
 void Lag::MeasureWork(bool works) {

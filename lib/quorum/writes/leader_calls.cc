@@ -226,7 +226,7 @@ void LeaderCaller::HoldHastyWrites(Instant now, absl::Duration apply_wait) {
     if (call.kind != CallKind::kPropose || call.refusals < call.attempts) return false;
     if (const absl::Duration left = call.deadline - now; needed < left) {
       // A patient write doesn't spend its margin in the leader's queue.
-      call.reserve = std::clamp(left - kHoldMax / 2, apply_wait, 2 * apply_wait);
+      call.reserve = std::clamp(left - kHoldMax * 3 / 4, apply_wait, 2 * apply_wait);
       return false;
     }
     if (refusal.ok()) {
