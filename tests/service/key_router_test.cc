@@ -199,6 +199,7 @@ TEST_CASE_METHOD(Routed, "A refused write by key backs off, and names its remain
 
 TEST_CASE_METHOD(Routed, "A query stays on a replica that has handed over, for as long as it lives", "[key_router]") {
   router->Call({.topic = "carts",
+                .key = "another",
                 .is_query = true,
                 .records = {"slow"},
                 .timeout = absl::Minutes(1),

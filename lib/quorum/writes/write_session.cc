@@ -21,6 +21,9 @@ constexpr size_t kProposalsPerPace = 8;
 constexpr size_t kGatheredRecordsMin = 2;
 constexpr size_t kGatheredBytesMin = 4u << 10;
 constexpr size_t kGatheredResultBytesMax = 1u << 20;
+// A key has one proposal under way, so on a long link little succeeds in a second although the leader is idle. A
+// proposal that took only so much longer than a small one shows that one of twice its size isn't too large.
+constexpr absl::Duration kQuickProposalWork = absl::Milliseconds(1000 / kProposalsPerPace / 2);
 
 // With two proposals under way, the second waits for the sync of the first, and a third would too. On a long link that
 // is over long before the results come, so the assumption lasts only about as long as a sync.
@@ -34,8 +37,65 @@ bool SharesProposals(const SessionWrite& write) { return !write.goes_alone && wr
 
 void WriteSession::Add(SessionWrite&& write) {
   check_at_ = std::min(NextDeadline(), write.deadline);
-  waiting_bytes_ += write.bytes;
-  waiting_.push_back(std::move(write));
+  if (!keeps_order_) {
+    waiting_bytes_ += write.bytes;
+    return waiting_.push_back(std::move(write));
+  }
+  auto& [key, lane] = *lanes_.try_emplace(write.key).first;
+  lane.key = key;
+  write.lane = &lane;
+  write.number = ++last_write_;
+  ++lane.open;
+  lane.behind.push_back(std::move(write));
+  if (!lane.is_held && !lane.is_waiting) Promote(lane);
+}
+
+std::vector<EndedWrite> WriteSession::TakeEnded() {
+  for (EndedWrite& ended : ended_) {
+    WriteLane* const lane = std::exchange(ended.write.lane, nullptr);
+    if (lane != nullptr && --lane->open == 0 && !lane->is_held) lanes_.erase(lanes_.find(lane->key));
+  }
+  return std::exchange(ended_, {});
+}
+
+// ---- Lanes ----
+
+bool WriteSession::HasWritesOf(absl::string_view key) const {
+  const auto found = lanes_.find(key);
+  return found != lanes_.end() && found->second.open > 0;
+}
+
+void WriteSession::Promote(WriteLane& lane) {
+  lane.is_waiting = !lane.behind.empty();
+  if (!lane.is_waiting) return;
+  waiting_bytes_ += lane.behind.front().bytes;
+  waiting_.splice(waiting_.end(), lane.behind, lane.behind.begin());
+}
+
+// If a key gets more writes than its proposals finish, the oldest is always about to expire, and none would succeed. So
+// a write needs the time of two proposals. That is the quicker of the last two, or one election would fail them.
+void WriteSession::Release(Instant now, uint64_t sequence) {
+  const auto hold = holds_.extract(sequence);
+  if (hold.empty()) return;
+  const absl::Duration needed = 2 * std::min(held_for_[0], held_for_[1]);
+  const auto is_late = [&](const SessionWrite& write) {
+    return write.deadline - now < std::min(needed, write.timeout / 2);
+  };
+  for (WriteLane* const lane : hold.mapped().lanes) {
+    for (; !lane->behind.empty() && is_late(lane->behind.front()); lane->behind.pop_front()) {
+      ended_.push_back({std::move(lane->behind.front()),
+                        MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
+                                  "the write has spent its time behind earlier writes of its key")});
+    }
+    lane->is_held = false;
+    Promote(*lane);
+    if (lane->open == 0) lanes_.erase(lanes_.find(lane->key));
+  }
+}
+
+// A proposal that has ended in doubt may still be on its way. Each later one settles it, once no older one is open.
+void WriteSession::ReleaseSettled(Instant now) {
+  while (!holds_.empty() && holds_.begin()->first < SettledBelow()) Release(now, holds_.begin()->first);
 }
 
 // ---- Proposals ----
@@ -61,10 +121,8 @@ std::optional<SessionProposal> WriteSession::Next(Instant now, bool would_wait) 
   if (WantsSession()) return Opening(now);
   while (HasNext(would_wait)) {
     if (now < waiting_.front().deadline) return Gather(now);
-    waiting_bytes_ -= waiting_.front().bytes;
-    ended_.push_back({std::move(waiting_.front()), MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
-                                                             "the deadline passed before the write could be sent")});
-    waiting_.pop_front();
+    EndWaiting(waiting_.begin(), MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
+                                           "the deadline passed before the write could be sent"));
   }
   return std::nullopt;
 }
@@ -89,18 +147,34 @@ void WriteSession::OnOpened(Instant now, const absl::StatusOr<Proposed>& opened)
 
 SessionProposal WriteSession::Gather(Instant now) {
   NotePace(now, {});
-  const SessionWrite& first = waiting_.front();
-  auto end = std::next(waiting_.begin());
-  size_t bytes = first.bytes;
-  for (size_t count = 1; SharesProposals(first) && count < records_max_ && end != waiting_.end(); ++count, ++end) {
-    if (!SharesProposals(*end) || end->terms != first.terms || end->deadline <= now) break;
-    if (bytes + end->bytes > bytes_max_) break;
-    bytes += end->bytes;
+  const uint64_t sequence = next_sequence_++;
+  const uint64_t ticket = sequence << kTicketShift;
+  WriteList& writes = flights_.emplace_hint(flights_.end(), ticket, Flight{{*session_, sequence}})->second.writes;
+  size_t bytes = 0;
+  const auto take_first_of = [&](WriteList& from) {
+    if (from.empty()) return false;
+    const SessionWrite& next = from.front();
+    if (!writes.empty() &&
+        (!SharesProposals(writes.front()) || !SharesProposals(next) || next.terms != writes.front().terms ||
+         next.deadline <= now || writes.size() >= records_max_ || bytes + next.bytes > bytes_max_)) {
+      return false;
+    }
+    bytes += next.bytes;
+    writes.splice(writes.end(), from, from.begin());
+    return true;
+  };
+  Hold hold{.since = now};
+  while (take_first_of(waiting_)) {
+    waiting_bytes_ -= writes.back().bytes;
+    WriteLane* const lane = writes.back().lane;
+    if (lane == nullptr) continue;
+    lane->is_waiting = false;
+    lane->is_held = true;
+    hold.lanes.push_back(lane);
+    while (take_first_of(lane->behind)) {
+    }
   }
-  const uint64_t ticket = next_sequence_ << kTicketShift;
-  Flight& flight = flights_.emplace_hint(flights_.end(), ticket, Flight{{*session_, next_sequence_++}})->second;
-  flight.writes.splice(flight.writes.end(), waiting_, waiting_.begin(), end);
-  waiting_bytes_ -= bytes;
+  if (keeps_order_) holds_.emplace_hint(holds_.end(), sequence, std::move(hold));
   sent_at_ = now;
   return ProposalOf(ticket);
 }
@@ -135,9 +209,13 @@ void WriteSession::NotePace(Instant now, const Pace& finished) {
   pace_.records += finished.records;
   pace_.bytes += finished.bytes;
   pace_.result_bytes_max = std::max(pace_.result_bytes_max, finished.result_bytes_max);
+  pace_.quick_records = std::max(pace_.quick_records, finished.quick_records);
+  pace_.quick_bytes = std::max(pace_.quick_bytes, finished.quick_bytes);
   const auto lately = [this](size_t Pace::*field) { return std::max(pace_.*field, last_pace_.*field); };
-  bytes_max_ = std::min(kGatheredBytesMin + lately(&Pace::bytes) / kProposalsPerPace, kGatheredBytesMax);
-  records_max_ = std::min({kGatheredRecordsMin + lately(&Pace::records) / kProposalsPerPace, kGatheredRecordsMax,
+  const size_t bytes = kGatheredBytesMin + lately(&Pace::bytes) / kProposalsPerPace;
+  const size_t records = kGatheredRecordsMin + lately(&Pace::records) / kProposalsPerPace;
+  bytes_max_ = std::min(std::max(bytes, 2 * lately(&Pace::quick_bytes)), kGatheredBytesMax);
+  records_max_ = std::min({std::max(records, 2 * lately(&Pace::quick_records)), kGatheredRecordsMax,
                            kGatheredResultBytesMax / (lately(&Pace::result_bytes_max) + 1)});
   // A leader of release 1.1 that holds a level below 4 opens only plain sessions, which take no inquiries.
   if (!Gathers(session_.value_or(SessionId()))) records_max_ = 1;
@@ -156,11 +234,17 @@ void WriteSession::OnResult(Instant now, uint64_t ticket, absl::StatusOr<Propose
   const auto taken = flights_.extract(ticket);
   if (taken.empty()) return;
   Flight& flight = taken.mapped();
-  if (result.ok()) return OnSuccess(now, flight, *result);
+  flight.is_in_doubt |= !result.ok() && OutcomeOf(result.status()) == Outcome::kUnknown;
+  const ProposalId id = flight.id;
+  const bool is_decided = InquiredRecord(id) == 0 && (result.ok() || !flight.is_in_doubt);
+  result.ok() ? OnSuccess(now, flight, *result) : OnFailure(now, ticket, flight, result.status());
+  if (!keeps_order_) return;
+  if (is_decided && !flights_.contains(ticket)) Release(now, id.sequence);
+  ReleaseSettled(now);
+}
 
-  const absl::Status& error = result.status();
+void WriteSession::OnFailure(Instant now, uint64_t ticket, Flight& flight, const absl::Status& error) {
   const Reason reason = ReasonOf(error);
-  flight.is_in_doubt |= OutcomeOf(error) == Outcome::kUnknown;
   if (reason == Reason::kDeadlineExceeded) return OnDeadline(now, ticket, std::move(flight), error);
   if (reason == Reason::kSessionExpired) {
     if (session_ == flight.id.session) session_.reset();
@@ -196,6 +280,15 @@ void WriteSession::OnSuccess(Instant now, Flight& flight, Proposed& proposed) {
     Proposed own{proposed.base_offset + static_cast<int64_t>(next), proposed.epoch, std::move(write.records)};
     for (std::string& result : own.results) result.swap(proposed.results[next++]);
     if (IsLiveWrite(write)) ended_.push_back({std::move(write), std::move(own)});
+  }
+  if (const auto hold = holds_.find(flight.id.sequence); hold != holds_.end()) {
+    const absl::Duration took = now - hold->second.since;
+    held_for_ = {held_for_[1], took};
+    if (took < latency_ || finished.records <= kGatheredRecordsMin) latency_ = took;
+    if (took <= latency_ + kQuickProposalWork) {
+      finished.quick_records = finished.records;
+      finished.quick_bytes = finished.bytes;
+    }
   }
   NotePace(now, finished);
 }
@@ -238,9 +331,16 @@ void WriteSession::Renumber(WriteList& writes, bool singly) {
   writes.remove_if([](const SessionWrite& write) { return !IsLiveWrite(write); });
   for (SessionWrite& write : writes) {
     write.goes_alone |= singly;
-    waiting_bytes_ += write.bytes;
+    if (!keeps_order_) waiting_bytes_ += write.bytes;
   }
-  waiting_.splice(waiting_.end(), writes);
+  if (!keeps_order_) return waiting_.splice(waiting_.end(), writes);
+  // Their proposal still holds the lanes. Its inquiries end in any order, so the number decides.
+  while (!writes.empty()) {
+    const SessionWrite& last = writes.back();
+    WriteList& behind = last.lane->behind;
+    const auto is_later = [&last](const SessionWrite& write) { return write.number > last.number; };
+    behind.splice(std::ranges::find_if(behind, is_later), writes, std::prev(writes.end()));
+  }
 }
 
 // ---- Failures ----
@@ -255,23 +355,37 @@ void WriteSession::Fail(WriteList& writes, const absl::Status& error, bool is_in
 // A write stays if `judge` returns OK.
 void WriteSession::FailWaiting(absl::FunctionRef<absl::Status(const SessionWrite&)> judge) {
   for (auto next = waiting_.begin(); next != waiting_.end();) {
-    const auto write = next++;
-    absl::Status error = judge(*write);
-    if (error.ok()) continue;
-    waiting_bytes_ -= write->bytes;
-    ended_.push_back({std::move(*write), std::move(error)});
-    waiting_.erase(write);
+    absl::Status error = judge(*next);
+    next = error.ok() ? std::next(next) : EndWaiting(next, std::move(error));
   }
+}
+
+// Returns the next waiting write. That may be the one that has waited behind this one.
+WriteSession::WriteList::iterator WriteSession::EndWaiting(WriteList::iterator write, absl::Status error) {
+  WriteLane* const lane = write->lane;
+  waiting_bytes_ -= write->bytes;
+  ended_.push_back({std::move(*write), std::move(error)});
+  if (lane != nullptr) Promote(*lane);
+  return waiting_.erase(write);
 }
 
 void WriteSession::Expire(Instant now, absl::FunctionRef<absl::Status(absl::Duration timeout)> late) {
   if (now < NextDeadline()) return;
   Instant earliest = Instant::Infinite();
-  FailWaiting([&](const SessionWrite& write) {
+  const auto judge = [&](const SessionWrite& write) {
     if (write.deadline <= now) return WithOutcome(late(write.timeout), Outcome::kNotApplied);
     earliest = std::min(earliest, write.deadline);
     return absl::OkStatus();
-  });
+  };
+  FailWaiting(judge);
+  for (auto& [key, lane] : lanes_) {
+    lane.behind.remove_if([&](SessionWrite& write) {
+      absl::Status error = judge(write);
+      if (error.ok()) return false;
+      ended_.push_back({std::move(write), std::move(error)});
+      return true;
+    });
+  }
   for (auto next = flights_.begin(); next != flights_.end();) {
     const auto at = next++;
     Flight& flight = at->second;
@@ -282,12 +396,14 @@ void WriteSession::Expire(Instant now, absl::FunctionRef<absl::Status(absl::Dura
         continue;
       }
       // The records stay, because all attempts of a proposal must be equal.
-      ended_.push_back({{.bytes = write.bytes, .done = std::exchange(write.done, nullptr)},
-                        WithOutcome(flight.late.ok() ? late(write.timeout) : flight.late,
-                                    flight.is_in_doubt ? Outcome::kUnknown : Outcome::kNotApplied)});
+      ended_.push_back(
+          {{.bytes = write.bytes, .done = std::exchange(write.done, nullptr), .key = write.key, .lane = write.lane},
+           WithOutcome(flight.late.ok() ? late(write.timeout) : flight.late,
+                       flight.is_in_doubt ? Outcome::kUnknown : Outcome::kNotApplied)});
     }
     if (!flight.late.ok() && std::ranges::none_of(flight.writes, IsLiveWrite)) flights_.erase(at);
   }
+  ReleaseSettled(now);
   check_at_ = std::max(earliest, now + kDeadlineCheckPause);
 }
 
@@ -298,9 +414,9 @@ void WriteSession::FailUncarried(const absl::Status& why) {
     Fail(at->second.writes, why, at->second.is_in_doubt);
     flights_.erase(at);
   }
-  Fail(waiting_, why, /*is_in_doubt=*/false);
-  waiting_.clear();
-  waiting_bytes_ = 0;
+  ReleaseSettled(Instant());
+  const absl::Status unsent = WithOutcome(why, Outcome::kNotApplied);
+  FailWaiting([&](const SessionWrite&) { return unsent; });
 }
 
 }  // namespace quorate::quorum

@@ -11,12 +11,17 @@
 //   session.OnResult(now, ticket, result);   // kNotApplied only if that holds for every attempt
 //   for (EndedWrite& ended : session.TakeEnded()) …
 //
+// Two proposals can reach the log in either order. So a session that keeps order has each key's writes in one proposal
+// at a time, and holds the others back in the key's *lane* (M-223).
+//
 // It has no clock and calls nothing back. Not thread-safe.
 #ifndef QUORATE_QUORUM_WRITES_WRITE_SESSION_H_
 #define QUORATE_QUORUM_WRITES_WRITE_SESSION_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <optional>
@@ -42,6 +47,8 @@ struct WriteTerms {
   friend bool operator==(const WriteTerms&, const WriteTerms&) = default;
 };
 
+struct WriteLane;
+
 struct SessionWrite {
   std::vector<std::string> records = {};  // at least one
   size_t bytes = 0;
@@ -51,6 +58,17 @@ struct SessionWrite {
   absl::AnyInvocable<void(absl::StatusOr<Proposed>)&&> done = {};  // not null; the owner calls it
   std::string key = {};                                            // only the router uses it
   bool goes_alone = false;
+  WriteLane* lane = nullptr;  // the session sets these two
+  uint64_t number = 0;
+};
+
+// The open writes of one key. The oldest is among the session's waiting writes, unless a proposal holds the lane.
+struct WriteLane {
+  absl::string_view key = {};
+  size_t open = 0;
+  bool is_waiting = false;
+  bool is_held = false;
+  std::list<SessionWrite> behind = {};  // oldest first
 };
 
 // A write that failed before its deadline still has its records and its key.
@@ -70,7 +88,11 @@ struct SessionProposal {
 
 class WriteSession {
  public:
+  explicit WriteSession(bool keeps_order = false) : keeps_order_(keeps_order) {}
+
   void Add(SessionWrite&& write);
+  // Whether TakeEnded has yet to return a write of this key. Only for a session that keeps order.
+  [[nodiscard]] bool HasWritesOf(absl::string_view key) const;
   // `would_wait` says that a proposal would only join a queue now. Writes then stay until they fill one.
   [[nodiscard]] bool HasNext(bool would_wait) const;
   std::optional<SessionProposal> Next(Instant now, bool would_wait);
@@ -87,9 +109,9 @@ class WriteSession {
   // Ends the overdue writes whose deadline the owner doesn't keep. `late` words the error for a timeout.
   void Expire(Instant now, absl::FunctionRef<absl::Status(absl::Duration timeout)> late);
   [[nodiscard]] Instant NextDeadline() const { return empty() ? Instant::Infinite() : check_at_; }
-  // Ends all writes but those of the proposals that the owner carries.
+  // Ends all writes but those of the proposals that the owner carries, and those that wait behind them.
   void FailUncarried(const absl::Status& why);
-  std::vector<EndedWrite> TakeEnded() { return std::exchange(ended_, {}); }
+  std::vector<EndedWrite> TakeEnded();
 
   // Whether writes stay only because a proposal would wait.
   [[nodiscard]] bool IsGathering() const { return HasNext(/*would_wait=*/false); }
@@ -106,12 +128,19 @@ class WriteSession {
     bool is_in_doubt = false;  // it may apply, whatever becomes of the attempts that the owner makes now
     absl::Status late = {};    // once set, nobody carries it, and its writes get this at their deadlines
   };
+  struct Hold {
+    std::vector<WriteLane*> lanes = {};
+    Instant since = {};
+  };
 
   // What has succeeded within one second.
   struct Pace {
     size_t records = 0;
     size_t bytes = 0;
     size_t result_bytes_max = 0;
+    // Of the largest ordered proposal that took hardly longer than `latency_`.
+    size_t quick_records = 0;
+    size_t quick_bytes = 0;
   };
 
   [[nodiscard]] bool WantsSession() const { return !session_.has_value() && !waiting_.empty() && !is_opening_; }
@@ -120,6 +149,7 @@ class WriteSession {
   void OnOpened(Instant now, const absl::StatusOr<Proposed>& opened);
   SessionProposal Gather(Instant now);
   [[nodiscard]] SessionProposal ProposalOf(uint64_t ticket) const;
+  void OnFailure(Instant now, uint64_t ticket, Flight& flight, const absl::Status& error);
   void OnSuccess(Instant now, Flight& flight, Proposed& proposed);
   void OnDeadline(Instant now, uint64_t ticket, Flight flight, const absl::Status& error);
   void Inquire(uint64_t ticket, Flight& flight);
@@ -127,7 +157,16 @@ class WriteSession {
   void NotePace(Instant now, const Pace& finished);
   void Fail(WriteList& writes, const absl::Status& error, bool is_in_doubt);
   void FailWaiting(absl::FunctionRef<absl::Status(const SessionWrite&)> judge);
+  WriteList::iterator EndWaiting(WriteList::iterator write, absl::Status error);
+  void Promote(WriteLane& lane);
+  void Release(Instant now, uint64_t sequence);
+  void ReleaseSettled(Instant now);
 
+  bool keeps_order_;
+  std::map<std::string, WriteLane, std::less<>> lanes_;
+  std::map<uint64_t, Hold> holds_;  // by the sequence of the proposal
+  uint64_t last_write_ = 0;
+  std::array<absl::Duration, 2> held_for_ = {};  // by the last two proposals that have succeeded
   std::optional<SessionId> session_;
   bool is_opening_ = false;
   uint64_t next_sequence_ = 0;
@@ -140,6 +179,7 @@ class WriteSession {
   Instant check_at_ = Instant::Infinite();
   Instant sent_at_;
 
+  absl::Duration latency_;  // of the last small proposal, or of a quicker one since
   Instant pace_since_;
   Pace pace_;
   Pace last_pace_;

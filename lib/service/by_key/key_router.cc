@@ -23,6 +23,7 @@
 #include "quorum/writes/write_session.h"
 #include "service/by_key/call_window.h"
 #include "service/by_key/router_inbox.h"
+#include "service/by_key/router_state.h"
 #include "service/client/call_errors.h"
 #include "service/client/server_watch.h"
 #include "service/proposal_codec.h"
@@ -51,15 +52,13 @@ bool MayPassByKey(const absl::Status& error) {
          reason == Reason::kDeadlineExceeded || quorum::MayPass(error, /*repeatable=*/true);
 }
 
+absl::Status CallerStopped() {
+  return MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the caller stopped before the result");
+}
+
 absl::Status TopicWasReplaced() {
   return MakeKafkaError(kafka_errors::kUnknownTopicOrPartition,
                         "the topic was deleted and created again during the call");
-}
-
-absl::Status NoResultInTime(absl::string_view what, absl::Duration timeout, const absl::Status& last) {
-  return MakeError(
-      {.reason = Reason::kDeadlineExceeded, .kafka_error = KafkaErrorOf(last)},
-      absl::StrCat(what, " within ", absl::FormatDuration(timeout), last.ok() ? "" : "; last: ", last.message()));
 }
 
 class KeyRouterImpl final : public KeyRouter {
@@ -83,76 +82,11 @@ class KeyRouterImpl final : public KeyRouter {
  private:
   using Response = absl::StatusOr<std::string>;
   using KeyDone = decltype(KeyCall::done);
-  struct Topic;
-
-  struct Partition {
-    Topic* topic = nullptr;
-    int32_t index = 0;
-    bool is_gone = false;  // the name belongs to another topic now
-    std::set<uint64_t> calls;
-    CallWindow::Share share;
-
-    quorum::WriteSession session;
-    bool is_writing = false;  // it is in `writing_`
-    bool is_due = false;      // it is in `due_`
-
-    LeaderHint target;  // the epoch is 0 for a guess
-    uint64_t turn = 1;
-    size_t guesses = 0;
-    bool is_paused = false;
-    bool is_probing = false;  // one call tries the target, and the others wait
-    std::optional<Instant> failing_since;
-    std::optional<Instant> silent_since;
-    Instant poll_at;
-    absl::Status last_error;
-
-    [[nodiscard]] absl::Status Late(absl::Duration timeout) const {
-      // Another history's instances only say that they lack the replica.
-      const absl::Status& cause = IsOtherCluster(topic->last_error) ? topic->last_error : last_error;
-      return NoResultInTime(absl::StrCat(topic->name, "-", index, " gave no result"), timeout, cause);
-    }
-  };
+  using Topic = RoutedTopic;
+  using Partition = RoutedPartition;
   using PartitionPtr = std::shared_ptr<Partition>;
-
-  struct Topic {
-    std::string name;
-    std::optional<KeyRoutes> routes;
-    std::set<uint64_t> unrouted;
-    std::map<int32_t, PartitionPtr> partitions;
-    std::optional<Instant> asked_at;
-    size_t lookups = 0;
-    size_t older_routes = 0;  // in a row
-    absl::Status last_error;
-  };
-
-  struct RunningQuery {
-    LeaderHint server = {};
-    Instant ask_at = {};                     // for a sign of life
-    Instant leave_at = Instant::Infinite();  // unless one comes
-  };
-
-  struct Arrival {
-    KeyCall given = {};
-    size_t bytes = 0;
-    Instant deadline = {};
-  };
-
-  struct Open {
-    KeyCall given = {};
-    size_t bytes = 0;
-    Instant deadline = {};
-    PartitionPtr partition = {};                           // null while the topic has no routes
-    std::optional<quorum::SessionProposal> proposal = {};  // if it is set, `given` has only the timeout
-    uint64_t turn = 0;                                     // of the attempt that is under way; 0 between attempts
-    int attempts = 0;
-    int doubts = 0;  // the attempts that may take effect
-    quorum::RefusalBackoff backoff = {};
-    std::optional<Instant> repeat_at = {};  // after a refusal by an overloaded leader
-    RunningQuery query = {};
-
-    [[nodiscard]] bool may_have_applied() const { return doubts > 0 && !given.is_query; }
-    [[nodiscard]] bool opens_session() const { return proposal.has_value() && proposal->id.opens_session(); }
-  };
+  using Arrival = ArrivedCall;
+  using Open = OpenCall;
 
   [[nodiscard]] Instant Now() const { return parts_.clock->Now(); }
   absl::Status Admit(KeyCall* call);
@@ -163,6 +97,8 @@ class KeyRouterImpl final : public KeyRouter {
   void SweepLater();
   void Route(Arrival&& call);
   void Reroute(uint64_t number);
+  void RouteHeld(Topic& topic, const std::string& key);
+  void EndHeld(Instant overdue_at);
   void MarkDue(const PartitionPtr& partition);
   void SendWrites();
   void CompleteWrites(Partition& partition);
@@ -296,7 +232,8 @@ void KeyRouterImpl::Route(Arrival&& call) {
     partition->target = Guess(partition.get(), absl::ZeroDuration());
   }
   // A question to all partitions needs each one, and takes only one place in it.
-  if (!given.choose_partition && !window_.IsModest(partition->share) && window_.IsCrowded(Now())) {
+  const bool is_new = !given.choose_partition && !call.has_turn;
+  if (is_new && !window_.IsModest(partition->share) && window_.IsCrowded(Now())) {
     window_.StayCrowded(Now());
     return Complete(given.done, call.bytes,
                     MakeError(Reason::kOverloaded, Outcome::kNotApplied,
@@ -304,6 +241,8 @@ void KeyRouterImpl::Route(Arrival&& call) {
                                            window_.Describe(partition->share))));
   }
   window_.Charge(&partition->share, call.bytes);
+  call.partition = partition;
+  if (is_new && !topic.order.Enter(call, topic.HasWriteBefore(given))) return;
   if (given.is_query) return Send(Enlist({std::move(given), call.bytes, call.deadline, partition}));
   partition->session.Add({.records = std::move(given.records),
                           .bytes = call.bytes,
@@ -319,7 +258,27 @@ void KeyRouterImpl::Route(Arrival&& call) {
 
 void KeyRouterImpl::Reroute(uint64_t number) {
   Open call = Delist(number);
-  Route({std::move(call.given), call.bytes, call.deadline});
+  Route({std::move(call.given), call.bytes, call.deadline, /*has_turn=*/call.partition != nullptr});
+}
+
+void KeyRouterImpl::RouteHeld(Topic& topic, const std::string& key) {
+  const auto has_write_before = [&topic](const KeyCall& call) { return topic.HasWriteBefore(call); };
+  while (std::optional<Arrival> call = topic.order.TakeNext(key, has_write_before)) {
+    window_.Refund(&call->partition->share, call->bytes);
+    call->has_turn = true;
+    Route(*std::move(call));
+  }
+}
+
+void KeyRouterImpl::EndHeld(Instant overdue_at) {
+  for (auto& [name, topic] : topics_) {
+    for (Arrival& call : topic.order.TakeOverdue(overdue_at)) {
+      window_.Refund(&call.partition->share, call.bytes);
+      const absl::Status why = overdue_at.is_infinite() ? CallerStopped() : call.partition->Late(call.given.timeout);
+      Complete(call.given.done, call.bytes, WithOutcome(why, Outcome::kNotApplied));
+      RouteHeld(topic, call.given.key);
+    }
+  }
 }
 
 void KeyRouterImpl::MarkDue(const PartitionPtr& partition) {
@@ -353,23 +312,26 @@ void KeyRouterImpl::SendWrites() {
 
 void KeyRouterImpl::CompleteWrites(Partition& partition) {
   if (partition.is_gone) partition.session.FailUncarried(TopicWasReplaced());
-  for (auto& [write, result] : partition.session.TakeEnded()) {
+  std::vector<quorum::EndedWrite> ended = partition.session.TakeEnded();
+  for (auto& [write, result] : ended) {
     window_.Refund(&partition.share, write.bytes);
     // M-221: the successor of a deleted topic gets no write that the deleted one may have applied.
     if (partition.is_gone && !is_closed_ && result.status() == TopicWasReplaced()) {
       Route({{.topic = partition.topic->name,
-              .key = std::move(write.key),
+              .key = write.key,
               .records = std::move(write.records),
               .timeout = write.timeout,
               .frees_space = write.terms.frees_space,
               .host_version = write.terms.host_version,
               .done = std::move(write.done)},
              write.bytes,
-             write.deadline});
+             write.deadline,
+             /*has_turn=*/true});
     } else {
       Complete(write.done, write.bytes, std::move(result));
     }
   }
+  for (const quorum::EndedWrite& each : ended) RouteHeld(*partition.topic, each.write.key);
 }
 
 void KeyRouterImpl::Complete(KeyDone& done, size_t bytes, absl::StatusOr<Proposed> result) {
@@ -505,13 +467,20 @@ void KeyRouterImpl::Finish(uint64_t number, absl::StatusOr<Proposed> result) {
   // M-220: the session gives the writes new ids only if this says kNotApplied.
   const Outcome outcome = call.may_have_applied() ? Outcome::kUnknown : Outcome::kNotApplied;
   if (!result.ok()) result = WithOutcome(result.status(), outcome);
-  if (!call.proposal.has_value()) return Complete(call.given.done, call.bytes, std::move(result));
-  if (ReasonOf(result.status()) == Reason::kSessionExpired && outcome == Outcome::kNotApplied) ++retries_;
-  call.partition->session.OnResult(Now(), call.proposal->ticket, std::move(result));
-  CompleteWrites(*call.partition);
-  if (call.partition->session.IsGathering()) MarkDue(call.partition);
+  if (call.proposal.has_value()) {
+    if (ReasonOf(result.status()) == Reason::kSessionExpired && outcome == Outcome::kNotApplied) ++retries_;
+    call.partition->session.OnResult(Now(), call.proposal->ticket, std::move(result));
+    CompleteWrites(*call.partition);
+    if (call.partition->session.IsGathering()) MarkDue(call.partition);
+  } else {
+    Complete(call.given.done, call.bytes, std::move(result));
+    if (call.partition == nullptr || call.given.choose_partition) return;
+    call.partition->topic->order.EndQuery(call.given.key);
+    RouteHeld(*call.partition->topic, call.given.key);
+  }
+  if (due_.empty()) return;
   const MutexLock lock(mutex_);
-  if (!due_.empty()) RouteSoon();
+  RouteSoon();
 }
 
 void KeyRouterImpl::Expire(uint64_t number) {
@@ -523,6 +492,7 @@ void KeyRouterImpl::Expire(uint64_t number) {
 
 void KeyRouterImpl::Sweep() {
   const Instant now = Now();
+  EndHeld(now);
   // A step ends no other call than its own.
   for (auto next = open_.begin(); next != open_.end();) {
     const uint64_t number = next->first;
@@ -547,6 +517,7 @@ void KeyRouterImpl::Sweep() {
   if (window_.IsCrowded(now)) ShedStuckCalls(now);
   for (auto& [name, topic] : topics_) {
     if (!topic.unrouted.empty()) LookUp(&topic);
+    std::erase_if(topic.replaced, [](const PartitionPtr& partition) { return partition->session.empty(); });
   }
   std::erase_if(topics_, [now](const auto& entry) {
     return !entry.second.routes.has_value() && *entry.second.asked_at + kLookupTimeout < now;
@@ -587,7 +558,8 @@ void KeyRouterImpl::Close() {
   inbox_->Close();
   executor_.reset();
   parts_.rpc.reset();
-  const absl::Status why = MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the caller stopped before the result");
+  const absl::Status why = CallerStopped();
+  EndHeld(Instant::Infinite());
   while (!open_.empty()) Finish(open_.begin()->first, why);
   for (const PartitionPtr& partition : std::exchange(writing_, {})) {
     partition->session.FailUncarried(why);
@@ -749,6 +721,7 @@ void KeyRouterImpl::OnRoutes(Topic* topic, absl::StatusOr<KeyRoutes> routes) {
   topic->older_routes = 0;
   if (IsOtherCluster(topic->last_error)) topic->last_error = absl::OkStatus();
   topic->routes = *std::move(routes);
+  for (const auto& [index, partition] : gone) topic->replaced.push_back(partition);
   for (const auto& [index, partition] : gone) {
     partition->is_gone = true;
     CompleteWrites(*partition);
