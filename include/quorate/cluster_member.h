@@ -32,6 +32,7 @@
 #ifndef QUORATE_CLUSTER_MEMBER_H_
 #define QUORATE_CLUSTER_MEMBER_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -78,6 +79,11 @@ struct DeclaredTopic {
   ReplicaFactory state_machines = {};
   // Changes the options of each such replica before it opens, such as `validate` and `snapshots`.
   std::function<void(QuorumOptions& options)> configure_group = {};
+  // The topics that its state machines name in CommittedRecord::Send: topics with state machines, this one too, and
+  // Kafka topics, which need the option `kafka` (docs/manual/sending.md).
+  std::vector<std::string> sends_to = {};
+  // A partition refuses writes while its undelivered messages take more than this. 1 KiB to 64 MiB.
+  size_t send_queue_bytes = 4u << 20;
 };
 
 struct ClusterListenerOptions {
@@ -185,10 +191,13 @@ class ClusterMember {
   // follows elections and moves until its timeout. `done` runs once, on the thread "quorate-keys" or inside this call
   // or the stop. It must not block, and its exception halts the instance. The forms without it block, and fail with
   // kRefused inside a `done`.
+  //
+  // The calls for one key take effect in the order in which they were begun on this instance, also if nobody waits
+  // for them. Only queries with no write between them run in any order.
   using KeyedDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
 
   // Replicates the record exactly once, and returns what Apply left as its result. After an error, OutcomeOf says
-  // whether the record may still take effect. Writes that overlap may be applied in any order.
+  // whether the record may still take effect.
   absl::StatusOr<std::string> Write(absl::string_view topic, absl::string_view key, std::string record,
                                     const WriteOptions& options = {});
   virtual void Write(absl::string_view topic, absl::string_view key, std::string record, const WriteOptions& options,

@@ -32,6 +32,10 @@ struct RaftReplicaDescription {
   std::vector<ReplicaKey> voters = {};  // by its own log; empty if it isn't open
   std::string problem = {};             // why it doesn't serve
   bool awaits_best_log = false;         // it hasn't campaigned since a recovery of the controllers
+  int64_t calls_per_second = 0;         // the writes, queries and messages that it has been sent lately
+  int64_t bytes = 0;                    // of its snapshots and its database, without the log
+  int64_t queued_messages = 0;          // sent, and not yet known to be delivered
+  int64_t dead_letters = 0;
 };
 
 struct RaftPartitionDescription {
@@ -64,6 +68,14 @@ absl::Status RecoverPartition(AdminClient& admin, const RaftPartitionDescription
 absl::StatusOr<ReplicaComparison> ComparePartition(AdminClient& admin, const RaftPartitionDescription& partition,
                                                    absl::Duration timeout = absl::Seconds(30));
 
+// These act on the partition's leader, and return how many messages they have concerned (docs/manual/sending.md).
+// A repeated message that is refused again becomes a new dead letter.
+absl::StatusOr<int64_t> RepeatDeadLetters(AdminClient& admin, const RaftPartitionDescription& partition);
+absl::StatusOr<int64_t> DropDeadLetters(AdminClient& admin, const RaftPartitionDescription& partition);
+// Lets the messages go on whose receiver disagrees with the partition about those before, as after a restore of one of
+// the two. That accepts that some are lost, or arrive twice.
+absl::StatusOr<int64_t> ResumeMessages(AdminClient& admin, const RaftPartitionDescription& partition);
+
 struct TopicBackupInfo {
   std::string topic = {};
   int32_t partitions = 0;
@@ -71,6 +83,8 @@ struct TopicBackupInfo {
   uint64_t bytes = 0;
   absl::Time created = {};           // when the backup began
   int32_t confirmed_partitions = 0;  // those with BackupInfo::is_confirmed
+  // The other topics in the backup, because messages connect them to this one. The numbers above leave them out.
+  std::vector<std::string> companions = {};
 };
 
 struct TopicBackupOptions {
@@ -79,11 +93,15 @@ struct TopicBackupOptions {
   std::vector<int32_t> lost = {};
   std::string lost_from = {};
   FileSystem* files = nullptr;  // null: PosixFileSystem()
+  bool alone = false;           // leaves the companions out, and pauses no messages
 };
 
 // Copies one partition after the other into `directory`, which must be missing or empty. Each copy is the partition's
 // state at one moment, and has all writes that were acknowledged before the call. An interrupted backup is none.
 // If only some partitions can be copied, the error names the others, and the directory has a partial backup.
+//
+// Topics with state machines that send to this one, or get its messages, are copied too, and so are theirs. Messages
+// between them wait meanwhile, so that a restore delivers each exactly once. All their partitions then need a leader.
 absl::StatusOr<TopicBackupInfo> BackUpTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
                                             const TopicBackupOptions& options = {});
 
@@ -95,10 +113,12 @@ struct TopicRestoreOptions {
   absl::Duration timeout = absl::Minutes(10);  // after the upload, for each further partition to take writes
   FileSystem* files = nullptr;
   bool partial = false;  // allows a partial backup; the partitions that it lacks begin empty
+  bool alone = false;    // leaves the backup's companions out
 };
 
 // Creates `topic` with the backup's state, in any cluster whose instances declare that name. A partition takes no write
 // before it has its state. Repeat a call that was interrupted; any other existing topic is refused.
+// The backup's companions are restored too, under their own names.
 absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
                                              const TopicRestoreOptions& options = {});
 

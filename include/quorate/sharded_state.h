@@ -14,6 +14,7 @@
 #ifndef QUORATE_SHARDED_STATE_H_
 #define QUORATE_SHARDED_STATE_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -34,7 +35,12 @@ struct ReplicaInfo {
   NodeId node = kNoNode;  // this instance
   // For the state machine's files. It exists, survives restarts, and is deleted with the replica.
   std::string directory = {};
+  int32_t partitions = 0;  // of the topic
 };
+
+// Returns a key that PartitionOfKey maps to `partition`, so that a call or a message can name a partition. The result
+// is empty unless `partition` is from 0 to `partitions` - 1. It takes about `partitions` hashes.
+[[nodiscard]] std::string KeyOfPartition(int32_t partition, int32_t partitions);
 
 // What a factory returns. A std::unique_ptr to the application's own class converts to it, and that class's public
 // method Query then answers the queries. A pointer to a base class without the method gives a replica without queries.

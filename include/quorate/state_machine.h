@@ -15,6 +15,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -25,6 +27,14 @@
 #include "quorate/types.h"
 
 namespace quorate {
+
+// What CommittedRecord::Send leaves.
+struct SentMessage {
+  std::string topic = {};
+  std::string key = {};
+  std::string data = {};
+  friend bool operator==(const SentMessage&, const SentMessage&) = default;
+};
 
 // For an id, a fencing token or a position in a feed, take the pair (epoch, offset), which only rises. The offset alone
 // begins again when a quorum is restored from a backup. The exception is a second restore of one backup: its pairs are
@@ -42,6 +52,17 @@ struct CommittedRecord {
   // Leave an error here to refuse the record: its call then fails with kRefused, and that code and message. Every
   // member must refuse the same records, and a refused one must change nothing. A node never passes null.
   absl::Status* refusal = nullptr;
+  // The topic whose partition has sent this record with Send. Empty for a caller's write, and for a timer's record.
+  absl::string_view sender = {};
+  // Collects what Send is given. A test that calls Apply itself may look at the messages, or pass null to drop them.
+  std::vector<SentMessage>* sent = nullptr;
+
+  // Sends `message` to the Apply of the key's partition of `topic`, or appends it to that Kafka topic: once, and in
+  // order for each sending partition and key (docs/manual/sending.md). A refused record sends nothing. Every replica
+  // must send the same. A topic that isn't in DeclaredTopic::sends_to halts the node, as an error of Apply does.
+  void Send(absl::string_view topic, absl::string_view key, std::string message) const {
+    if (sent != nullptr) sent->push_back({std::string(topic), std::string(key), std::move(message)});
+  }
 };
 
 // Decodes one of Proposed::results, for a state machine that refuses records. A Write of one record does so itself, and

@@ -17,7 +17,7 @@
 // the files, so data survives a node's crash but not a crash of the machine. A few node options also have defaults that
 // suit tests (see TestClusterOptions::configure). In all other respects, the nodes behave as in production.
 //
-// All methods are thread-safe. Kill, Stop, WipeDisk and the destructor invalidate the pointer that node() returned.
+// All methods are thread-safe. Kill, Stop, WipeDisk and the destructor invalidate what node() and member() returned.
 #ifndef QUORATE_TEST_CLUSTER_H_
 #define QUORATE_TEST_CLUSTER_H_
 
@@ -33,6 +33,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "quorate/admin_client.h"
+#include "quorate/cluster_member.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/log_sink.h"
 #include "quorate/node.h"
@@ -71,6 +72,9 @@ struct TestClusterOptions {
   // DeclaredTopic::state_machines by topic name. CreateTopic makes such a topic one of Raft groups.
   // Call it with WriteByKey and QueryByKey, or with a ProposalClient at the bootstrap servers.
   std::map<std::string, ReplicaFactory> state_machines = {};
+  // Makes each node a ClusterMember with a Kafka broker and these topics. Create waits until they exist. Leave
+  // `data_plane` and `state_machines` unset then.
+  std::vector<DeclaredTopic> topics = {};
 };
 
 // The APIs whose requests can be made to fail. The values are Kafka's API keys.
@@ -116,6 +120,8 @@ class TestCluster {
   [[nodiscard]] virtual const std::string& bootstrap_servers() const = 0;
   // Null while the node is down, and for an unknown id.
   [[nodiscard]] virtual Node* node(int id) = 0;
+  // Likewise, and null without TestClusterOptions::topics.
+  [[nodiscard]] virtual ClusterMember* member(int id) = 0;
 
   // Returns when all running nodes know the topic and the leaders of its partitions.
   virtual absl::Status CreateTopic(NewTopic topic) = 0;

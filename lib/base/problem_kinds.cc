@@ -82,6 +82,12 @@ constexpr ProblemKind kOfNodes[] = {
     {"raft_replica_unwell", kWarning, kNextStop},
     {"raft_host_unwell", kWarning, kNextStop},
     {"raft_replica_stray", kWarning, kNothing},
+    {"dead_letters", kError, kNothing,
+     "Remove the cause, and run quorate partitions repeat-dead-letters; or give them up with drop-dead-letters"},
+    {"messages_stuck", kError, kNothing, "Remove that cause. The messages then go on by themselves"},
+    {"messages_stuck/conflict", kError, kNothing,
+     "Restore both topics from one backup. Or accept that some messages are lost or arrive twice, and run quorate "
+     "partitions resume-messages"},
     {"data_plane_hangs", kWarning, kNothing, kRestartPlane},
     {"data_plane_hangs/stopped", kError, kNothing, "End the process"},
     {"shard_failed", kWarning, kNothing, "Remove the cause in the application; the partition is tried again by itself"},

@@ -264,7 +264,8 @@ absl::Status Host::CompleteOptions(const Definition& definition, QuorumOptions* 
 }
 
 absl::StatusOr<std::unique_ptr<QuorumNode>> Host::OpenGroup(QuorumOptions options, GroupDependencies& dependencies,
-                                                            quorum::Assurances assurances) {
+                                                            quorum::Assurances assurances,
+                                                            const std::function<void(QuorumNode&)>& prepare) {
   const ClusterId group = options.cluster_id;
   absl::StatusOr<GroupCatalog::Stores> stores = catalog_.TakeStores(group);
   if (!stores.ok()) return stores.status();
@@ -289,6 +290,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> Host::OpenGroup(QuorumOptions option
                            .files = options_.storage.files};
   absl::StatusOr<std::unique_ptr<QuorumNode>> node = quorum::CreateNode(std::move(options), std::move(parts), *port);
   if (!node.ok()) return node;
+  if (prepare) prepare(**node);
   if (absl::Status started = (*node)->Start(); !started.ok()) return started;
   return node;
 }

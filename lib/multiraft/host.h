@@ -57,9 +57,11 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
 
   // These are the calls of QuorumHost. The catalog has the others.
   void CreateGroups(absl::Span<const ClusterId> groups, std::vector<Voter> voters, uint32_t generation, Done done);
-  // Moves from `dependencies` unless it fails with kChangePending (GroupCatalog::TakeStores).
+  // Moves from `dependencies` unless it fails with kChangePending (GroupCatalog::TakeStores). `prepare` runs before the
+  // node starts.
   absl::StatusOr<std::unique_ptr<QuorumNode>> OpenGroup(QuorumOptions options, GroupDependencies& dependencies,
-                                                        quorum::Assurances assurances = {});
+                                                        quorum::Assurances assurances = {},
+                                                        const std::function<void(QuorumNode&)>& prepare = {});
   void MoveGroup(GroupMoves::Move move);
   void SetDraining(bool draining);
   void SetCertificateExpired(bool expired) { has_expired_ = expired; }

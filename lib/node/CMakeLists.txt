@@ -7,6 +7,7 @@ quorate_room(cluster
           ../cluster/data_plane/lease_renewer.cc ../cluster/data_plane/messenger.cc
           ../cluster/data_plane/plane_threads.cc ../cluster/data_plane/shard_context.cc
           ../cluster/data_plane/shard_failures.cc ../cluster/data_plane/silent_followers.cc
+          ../cluster/sharded_state/courier.cc ../cluster/sharded_state/message_calls.cc
   COLD_SOURCES broker_role.cc broker_settings.cc first_format.cc networks.cc node.cc node_impl.cc node_ports.cc
           protocol_server.cc status_board.cc cluster_member.cc declared_topics.cc member_adapters.cc member_plan.cc
           topic_router.cc worker_id_request.cc ../cluster/auth/access_control.cc ../cluster/auth/node_tls.cc
@@ -24,7 +25,8 @@ quorate_room(cluster
           ../cluster/health/monitor/survey_target.cc ../cluster/reports/broker_probes.cc
           ../cluster/reports/broker_watch.cc ../cluster/reports/disk_probe.cc ../cluster/reports/log_reporter.cc
           ../cluster/reports/room_reporter.cc ../cluster/health/monitor/single_copies.cc
-          advertised_names.cc
+          advertised_names.cc ../cluster/sharded_state/admin/backup_pause.cc
+          ../cluster/sharded_state/admin/message_actions.cc ../cluster/sharded_state/key_of_partition.cc
   SEEDED_SOURCES ../cluster/sharded_state/decisions.cc ../cluster/data_plane/log_memory.cc
           ../cluster/data_plane/shard_table.cc ../cluster/data_plane/term_keeper.cc
           ../cluster/sharded_state/recovery_marks.cc ../cluster/sharded_state/guards.cc ../cluster/data_plane/guards.cc
@@ -36,7 +38,7 @@ endif()
 
 # node: plugs the Kafka broker, OAuth and gRPC into that node.
 quorate_room(node
-  SOURCES record_access.cc
+  SOURCES kafka_feeds.cc record_access.cc
   COLD_SOURCES kafka_node.cc kafka_plane.cc log_dirs.cc record_settings.cc ../broker/oauth/node_tokens.cc
           former_log_dirs.cc lost_metadata.cc lost_replicas.cc partial_copies.cc
           ../broker/reports/disk_report.cc

@@ -20,6 +20,10 @@
 #include "config/keys.h"
 #include "quorate/node.h"
 
+namespace quorate::raft_topics {
+class Feeds;
+}  // namespace quorate::raft_topics
+
 namespace quorate::node {
 
 class ProtocolServer;
@@ -102,6 +106,7 @@ class BrokerLayer {
   virtual std::unique_ptr<RecordPlane> MakePlane(ProtocolServer* server) = 0;
   // Null on any other node.
   virtual std::shared_ptr<RecordAccess> record_access() = 0;
+  virtual std::shared_ptr<raft_topics::Feeds> MakeFeeds() = 0;  // likewise
   // Adds the read-only configs by which health checks learn of this broker's problems.
   virtual void DescribeOwnConfigs(config::Values* configs) const = 0;
   virtual void CloseClients(const absl::Status& cause) = 0;

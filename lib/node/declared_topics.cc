@@ -32,6 +32,8 @@ constexpr size_t kDeclaredNameBytesMax = limits::kTopicNameBytesMax - metadata::
 // One batch of records creates a topic with its partitions and configs.
 constexpr auto kDeclaredPartitionsMax = static_cast<int32_t>(limits::kRecordsPerOperationMax) - 100;
 constexpr int kOtherRecordsPerTopic = 2;  // its own, and the term of a deleted namesake
+constexpr size_t kSendQueueBytesMin = 1u << 10;
+constexpr size_t kSendQueueBytesMax = 64u << 20;
 constexpr int16_t kDefaultReplicas = -1;
 constexpr absl::Duration kDeclarationTimeout = absl::Seconds(10);
 constexpr absl::Duration kDeclarationPause = absl::Milliseconds(500);
@@ -169,6 +171,17 @@ void CheckDeclaredTopics(const ClusterMemberOptions& options, std::vector<std::s
     }
     if (const absl::string_view fault = FindServerFault(topic, is_worker, options.kafka.has_value()); !fault.empty())
       refuse(fault);
+    if (!topic.sends_to.empty() && topic.state_machines == nullptr) refuse("sends_to needs state_machines");
+    for (const std::string& target : topic.sends_to) {
+      const auto declared = std::ranges::find(topics, target, &DeclaredTopic::name);
+      if (const absl::Status bad = controller::CheckTopicName(target); !bad.ok()) refuse("sends_to: ", bad.message());
+      if (absl::StartsWith(target, "__") || (declared != topics.end() && declared->data_plane != nullptr))
+        refuse("sends_to names ", QuotedText(target), ", which takes no messages");
+    }
+    if (topic.send_queue_bytes < kSendQueueBytesMin || topic.send_queue_bytes > kSendQueueBytesMax) {
+      refuse("send_queue_bytes is ", topic.send_queue_bytes, ", allowed are ", kSendQueueBytesMin, " to ",
+             kSendQueueBytesMax);
+    }
     if (is_kafka && absl::StartsWith(topic.name, "__"))
       refuse("names with two leading underscores are the cluster's own");
     if (topic.kind == TopicKind::kReplicated && is_worker) refuse("a replicated topic needs an id and storage.path");
@@ -204,7 +217,8 @@ void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(
     member->features.push_back(metadata::FeatureOfDefault(
         absl::StrCat(is_kafka ? metadata::kKafkaTopicFeaturePrefix : metadata::kTopicFeaturePrefix, topic.name),
         topic.replicas == kDefaultReplicas ? 0 : topic.replicas));
-    if (topic.state_machines != nullptr) raft.topics[topic.name] = {topic.state_machines, topic.configure_group};
+    if (topic.state_machines != nullptr)
+      raft.topics[topic.name] = {topic.state_machines, topic.configure_group, topic.sends_to, topic.send_queue_bytes};
   }
   if (!raft.topics.empty()) member->raft = raft_topics::Plane::Make(std::move(raft));
 }

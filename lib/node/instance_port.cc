@@ -77,6 +77,7 @@ absl::Status OpenInstancePort(const NodeOptions& options, const NodeDependencies
   }
   const std::shared_ptr<NodeNetwork>& network = parts.ports->between_instances;
   const MemberParts& member = *dependencies.member;
+  port.requests = parts.requests;
   port.make_client = [network] { return network->MakeRpcClient(); };
   if (member.raft != nullptr) {
     if (own == nullptr)

@@ -16,6 +16,7 @@
 #include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "node/declared_topics.h"
+#include "node/kafka_feeds.h"
 #include "node/kafka_plane.h"
 #include "node/networks.h"
 #include "node/open_node.h"
@@ -107,6 +108,9 @@ class KafkaLayer final : public BrokerLayer {
     return std::make_unique<KafkaPlane>(server, clients_.get(), metrics_);
   }
   std::shared_ptr<RecordAccess> record_access() override { return clients_; }
+  std::shared_ptr<raft_topics::Feeds> MakeFeeds() override {
+    return clients_ == nullptr ? nullptr : NewKafkaFeeds(clients_);
+  }
   void DescribeOwnConfigs(config::Values* configs) const override {
     const MetadataImagePtr current = node_.image();
     const absl::Time long_ago = node_.dependencies->clock->WallNow() - http::kLongTransaction;

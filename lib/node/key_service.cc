@@ -8,6 +8,7 @@
 #include "base/final_error.h"
 #include "base/utf8.h"
 #include "cluster/auth/access_control.h"
+#include "cluster/sharded_state/message_calls.h"
 #include "metadata/hosting.h"
 #include "quorate/blocking.h"
 #include "quorate/kafka_errors.h"
@@ -56,16 +57,26 @@ absl::Status AsErrorOfPartition(const absl::Status& error) {
   return MakeError(DetailOf(error).value_or(StatusDetail()), "its replica knows no leader; see quorate health");
 }
 
-void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, Clock* clock, KeyRequest request,
-                 RpcReply reply) {
+void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, const KeyService::Parts& parts,
+                 KeyRequest request, RpcReply reply) {
+  Clock* const clock = parts.clock;
   if (request.kind == KeyRequest::Kind::kLeader)
     return std::move(reply)(service::EncodeLeader(quorum::LeaderKnownTo(node).value_or(LeaderHint())));
-  if (request.kind == KeyRequest::Kind::kWrite) {
-    return quorum::ProposeKeepingMarks(node, std::move(request.proposal),
-                                       [reply = std::move(reply)](const absl::StatusOr<Proposed>& result) mutable {
-                                         if (!result.ok()) return std::move(reply)(AsErrorOfPartition(result.status()));
-                                         std::move(reply)(EncodeKeyResult(result));
-                                       });
+  replica->CountCalls(request.proposal.records.size() - (request.kind == KeyRequest::Kind::kDelivery ? 1 : 0));
+  if (request.kind != KeyRequest::Kind::kQuery) {
+    auto done = [reply = std::move(reply)](const absl::StatusOr<Proposed>& result) mutable {
+      if (!result.ok()) return std::move(reply)(AsErrorOfPartition(result.status()));
+      std::move(reply)(EncodeKeyResult(result));
+    };
+    if (request.kind == KeyRequest::Kind::kDelivery) {
+      return raft_topics::ReceiveDelivery(*replica, node, *parts.member->image(), std::move(request.proposal),
+                                          std::move(done));
+    }
+    // A session may open, so that it is the write which learns the cause.
+    const absl::Status room =
+        request.proposal.records.empty() ? absl::OkStatus() : replica->messages().CheckTakesWrites();
+    if (!room.ok()) return done(raft_topics::AsRefusalOfLeader(room, *replica, node));
+    return quorum::ProposeKeepingMarks(node, std::move(request.proposal), std::move(done));
   }
   if (const absl::Status joined = service::CheckHasJoined(node, replica->leader().epoch); !joined.ok())
     return std::move(reply)(AsErrorOfPartition(joined));
@@ -116,10 +127,16 @@ void KeyService::Serve(InstancePort port) {
       self->OnRequest(*std::move(request), &remote, std::move(reply));
     });
   }
+  raft_topics::Plane* const plane = parts_.member->raft.get();
+  const auto sends = [](const auto& topic) { return !topic.second.sends_to.empty(); };
+  if (plane == nullptr || std::ranges::none_of(plane->options().topics, sends)) return;
+  courier_ = raft_topics::Courier::Start(
+      {plane, port_.requests, parts_.clock, parts_.executors, [this] { return MakeRouter(); }, port_.feeds});
 }
 
 void KeyService::Stop() {
   gate_.CloseAndWait();
+  if (courier_ != nullptr) courier_->Stop();
   port_.make_client = nullptr;
   std::unique_ptr<service::KeyRouter> router;  // ends its calls after the lock is released
   const MutexLock lock(mutex_);
@@ -196,6 +213,13 @@ void KeyService::Call(service::KeyCall call, End end, const absl::Status& refusa
 absl::StatusOr<service::KeyRouter*> KeyService::Router() {
   const MutexLock lock(mutex_);
   if (router_ != nullptr) return router_.get();
+  absl::StatusOr<std::unique_ptr<service::KeyRouter>> made = MakeRouter();
+  if (!made.ok()) return made.status();
+  router_ = *std::move(made);
+  return router_.get();
+}
+
+absl::StatusOr<std::unique_ptr<service::KeyRouter>> KeyService::MakeRouter() {
   service::KeyRouterParts parts{.clock = parts_.clock,
                                 .executors = parts_.executors,
                                 .rpc = port_.make_client(),
@@ -213,10 +237,7 @@ absl::StatusOr<service::KeyRouter*> KeyService::Router() {
     if (parts_.member->raft != nullptr) return parts_.member->raft->Hosts();
     return parts_.host_list == nullptr ? std::map<NodeId, Endpoint>() : parts_.host_list->Hosts();
   };
-  absl::StatusOr<std::unique_ptr<service::KeyRouter>> made = service::KeyRouter::Create(std::move(parts));
-  if (!made.ok()) return made.status();
-  router_ = *std::move(made);
-  return router_.get();
+  return service::KeyRouter::Create(std::move(parts));
 }
 
 // ---- The routers' requests ----
@@ -261,7 +282,7 @@ absl::Status KeyService::Handle(KeyRequest request, RpcReply* reply) const {
   const PartitionId id{topic->id, request.partition};
   const raft_topics::ReplicaPtr replica = may_be_here ? parts_.member->raft->Find(id) : nullptr;
   const auto call = [&](QuorumNode& node) {
-    CallReplica(replica, node, parts_.clock, std::move(request), std::move(*reply));
+    CallReplica(replica, node, parts_, std::move(request), std::move(*reply));
   };
   if (replica != nullptr && replica->Use(call)) return absl::OkStatus();
   return MakeError(

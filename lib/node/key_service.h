@@ -16,6 +16,7 @@
 #include "absl/functional/function_ref.h"
 #include "base/mutex.h"
 #include "cluster/health/monitor/member_parts.h"
+#include "cluster/sharded_state/courier.h"
 #include "cluster/sharded_state/host_list.h"
 #include "cluster/sharded_state/plane.h"
 #include "quorate/cluster_member.h"
@@ -60,6 +61,7 @@ class KeyService : public std::enable_shared_from_this<KeyService> {
   template <typename End>
   void Call(service::KeyCall call, End end, const absl::Status& refusal = absl::OkStatus());
   absl::StatusOr<service::KeyRouter*> Router();
+  absl::StatusOr<std::unique_ptr<service::KeyRouter>> MakeRouter();
   // `remote` is null for this instance's own request.
   void OnRequest(service::KeyRequest request, const RpcRequest* remote, RpcReply reply);
   [[nodiscard]] absl::Status Authorize(const service::KeyRequest& request, const RpcRequest& remote) const;
@@ -70,7 +72,8 @@ class KeyService : public std::enable_shared_from_this<KeyService> {
 
   const Parts parts_;
   InstancePort port_;
-  service::Gate gate_;  // around each use of the pointers in these two
+  service::Gate gate_;                             // around each use of the pointers in these two
+  std::shared_ptr<raft_topics::Courier> courier_;  // null unless a topic of this instance sends
   Mutex mutex_;
   // The first call makes it, so an instance that makes none pays for no thread.
   std::unique_ptr<service::KeyRouter> router_ QUORATE_GUARDED_BY(mutex_);

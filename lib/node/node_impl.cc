@@ -169,6 +169,7 @@ absl::Status NodeImpl::StartParts() {
   ReportListenProblems(options_, quorum_options_, ports_, &engine_->problems());
   InstanceParts instance{&ports_, requests_.get(), std::bind_front(&NodeImpl::HaltBecause, this), {.access = &access_}};
   instance.port.identity = std::bind_front(&StatusBoard::identity, &status_);
+  instance.port.feeds = layer_ == nullptr ? nullptr : layer_->MakeFeeds();
   instance.port.run_callback = [this](absl::FunctionRef<void()> run) { hub_.CallHost("a call by key", run); };
   if (absl::Status opened = OpenInstancePort(options_, dependencies_, std::move(instance)); !opened.ok()) return opened;
   if (raft_ != nullptr) desk_ = std::make_shared<raft_topics::ReplicaDesk>(raft_, this, dependencies_);

@@ -12,7 +12,7 @@ quorate_room(quorum
     flow/lag.cc flow/shared_window.cc flow/slow_leader.cc flow/write_window.cc
     log/damaged_log.cc log/directory_watch.cc log/disk_watch.cc log/log_driver.cc log/repair_link.cc
     state/database_note.cc state/database_settings.cc state/refusals.cc state/session_table.cc state/state_context.cc
-    state/state_versions.cc
+    state/message_records.cc state/outbox.cc state/state_versions.cc
     state/apply/applier.cc state/apply/catch_up.cc state/apply/commit_feed.cc state/apply/completions.cc
     state/apply/local_call.cc state/apply/read_watch.cc state/apply/trial_gate.cc state/apply/trial_runner.cc
     state/compaction/checkpoint_offer.cc state/compaction/snapshot_driver.cc
@@ -32,4 +32,5 @@ quorate_room(quorum
     context/leader_eligibility.cc context/level_floor.cc context/no_leader_text.cc context/quorum_metrics.cc
     log/directory_role.cc
     state/repair/covered_damage.cc state/snapshots/backup_files.cc
+  SEEDED_SOURCES state/message_state.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

@@ -231,9 +231,8 @@ absl::StatusOr<StartingState> HostNode::ResumeFromBackup(const BackupInfo& backu
 }
 
 void HostNode::ShowDatabase() {
-  apply_->Post([this, stored = database_->stored(), versions = database_->stored_versions()] {
-    applier_.ResumeAt(stored, versions);
-  });
+  apply_->Post([this, stored = database_->stored(), versions = database_->stored_versions(),
+                messages = database_->stored_messages()] { applier_.ResumeAt(stored, versions, messages); });
 }
 
 void HostNode::ProbeDatabaseLater() {
@@ -715,7 +714,8 @@ void HostNode::AskForScheduledRecord(bool is_awaited) {
   NextRecord next = std::nullopt;
   const auto ask = [&] {
     const LocalCall local(state_machine_);
-    if (!abandoned_) next = state_machine_->NextScheduledRecord();
+    // A timer's record may send, so it waits for room as a write does. The record that makes room asks again.
+    if (!abandoned_ && applier_.TakesWrites()) next = state_machine_->NextScheduledRecord();
     return next.status();
   };
   const auto name = [] { return std::string("the state machine's NextScheduledRecord"); };

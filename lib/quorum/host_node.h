@@ -83,6 +83,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) override;
   [[nodiscard]] Leadership leadership() const { return watchers_.Get(); }
   void HeedLeadership(LeadershipListener listener) { leadership_listener_ = std::move(listener); }  // before Start
+  void AttachMessages(std::shared_ptr<MessageState> messages) { applier_.AttachMessages(std::move(messages)); }
   void Unwatch(uint64_t id) override;
   QuorumDescription Describe() const override { return engine_->Describe(); }
   Metrics CollectMetrics() const override {

@@ -267,6 +267,7 @@ class Handle final : public Recognizable<Handle, QuorumNode> {
   [[nodiscard]] bool backup_awaits_comparison() const { return node_->backup_awaits_comparison(); }
   [[nodiscard]] Leadership leadership() const { return node_->leadership(); }
   void HeedLeadership(LeadershipListener listener) const { node_->HeedLeadership(std::move(listener)); }
+  void AttachMessages(std::shared_ptr<MessageState> messages) const { node_->AttachMessages(std::move(messages)); }
   void SetIneligible(Ineligibility reason, bool holds) const { node_->SetIneligible(reason, holds); }
   void Unwatch(uint64_t id) override { node_->Unwatch(id); }
   [[nodiscard]] QuorumDescription Describe() const override { return node_->Describe(); }
@@ -332,6 +333,10 @@ bool BackupAwaitsComparison(const QuorumNode& node) {
 
 void HeedLeadership(QuorumNode& node, LeadershipListener listener) {
   if (const Handle* const own = Handle::Recognize(&node)) own->HeedLeadership(std::move(listener));
+}
+
+void AttachMessageState(QuorumNode& node, std::shared_ptr<MessageState> messages) {
+  if (const Handle* const own = Handle::Recognize(&node)) own->AttachMessages(std::move(messages));
 }
 
 void SetIneligible(QuorumNode& node, Ineligibility reason, bool holds) {

@@ -43,6 +43,7 @@ CASES = {
     "follower_silent/new": "In the first 2 s of the leader's term",
     "follower_silent/outside": "For a replica outside the ISR",
     "issuer_keys_missing/since_start": "If so since the start",
+    "messages_stuck/conflict": "If sender and receiver disagree about the past",
     "no_leader/repair": "During a repair at the start",
     "partitions_waiting/lease": "As a node's own problem",
     "raft_replica_failed/ahead": "If the replica has halted because its leader runs on an older copy",

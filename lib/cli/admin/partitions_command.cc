@@ -53,13 +53,13 @@ absl::StatusOr<std::vector<RaftPartitionDescription>> ChosenRaftPartitions(const
 int RunPartitionsDescribe(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
   const auto partitions = ChosenRaftPartitions(args, admin);
   if (!partitions.ok()) return Fail(context, OfRead(partitions.status()));
-  std::vector<std::vector<std::string>> rows = {
-      {"Partition", "State", "Instance", "Leads", "LastEpoch", "LogEnd", "Voters", "Problem"}};
+  std::vector<std::vector<std::string>> rows = {{"Partition", "State", "Instance", "Leads", "LastEpoch", "LogEnd",
+                                                 "Voters", "Calls/s", "Bytes", "Queued", "DeadLetters", "Problem"}};
   auto list = nlohmann::ordered_json::array();
   for (const RaftPartitionDescription& partition : *partitions) {
     const std::string index = absl::StrCat(partition.partition);
     const char* const state = RaftStateName(partition.state);
-    if (partition.replicas.empty()) rows.push_back({index, state, "-", "-", "-", "-", "-", ""});
+    if (partition.replicas.empty()) rows.push_back({index, state, "-", "-", "-", "-", "-", "-", "-", "-", "-", ""});
     auto replicas = nlohmann::ordered_json::array();
     for (const RaftReplicaDescription& replica : partition.replicas) {
       std::vector<int32_t> voters;
@@ -67,12 +67,18 @@ int RunPartitionsDescribe(const PartitionsArgs& args, AdminClient& admin, const 
       for (const ReplicaKey& voter : replica.voters) voters.push_back(voter.id.value());
       rows.push_back({index, state, absl::StrCat(replica.key.id.value()), replica.leads ? "yes" : "no",
                       absl::StrCat(replica.log_end.epoch.value()), absl::StrCat(replica.log_end.end.value()),
-                      absl::StrJoin(voters, ","), ReadableText(replica.problem)});
+                      absl::StrJoin(voters, ","), absl::StrCat(replica.calls_per_second), absl::StrCat(replica.bytes),
+                      absl::StrCat(replica.queued_messages), absl::StrCat(replica.dead_letters),
+                      ReadableText(replica.problem)});
       replicas.push_back({{"instance", replica.key.id.value()},
                           {"leads", replica.leads},
                           {"lastEpoch", replica.log_end.epoch.value()},
                           {"logEnd", replica.log_end.end.value()},
                           {"voters", voters},
+                          {"callsPerSecond", replica.calls_per_second},
+                          {"bytes", replica.bytes},
+                          {"queuedMessages", replica.queued_messages},
+                          {"deadLetters", replica.dead_letters},
                           {"problem", replica.problem}});
     }
     list.push_back({{"partition", partition.partition}, {"state", state}, {"replicas", std::move(replicas)}});
@@ -142,13 +148,43 @@ int RunPartitionsRecover(const PartitionsArgs& args, AdminClient& admin, const C
   return exit_code;
 }
 
+int ActOnMessages(const PartitionsArgs& args, AdminClient& admin, const Context& context, decltype(&ResumeMessages) act,
+                  absl::string_view what) {
+  const auto partitions = ChosenRaftPartitions(args, admin);
+  if (!partitions.ok()) return Fail(context, OfRead(partitions.status()));
+  int exit_code = kExitOk;
+  int64_t sum = 0;
+  for (const RaftPartitionDescription& partition : *partitions) {
+    const absl::StatusOr<int64_t> count = act(admin, partition);
+    sum += count.value_or(0);
+    if (!count.ok())
+      exit_code = Fail(context, absl::StrCat(args.topic, "-", partition.partition, ": ", count.status().message()));
+  }
+  *context.out << what << ": " << sum << '\n';
+  return exit_code;
+}
+
+int RunRepeatDeadLetters(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
+  return ActOnMessages(args, admin, context, RepeatDeadLetters, "Repeated dead letters");
+}
+
+int RunDropDeadLetters(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
+  return ActOnMessages(args, admin, context, DropDeadLetters, "Dropped dead letters");
+}
+
+int RunResumeMessages(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
+  return ActOnMessages(args, admin, context, ResumeMessages, "Messages that go on");
+}
+
 int ShowTopicBackup(const absl::StatusOr<TopicBackupInfo>& backup, absl::string_view verdict, const Context& context) {
   if (!backup.ok()) return Fail(context, backup.status().message());
   *context.out << "Topic:      " << ReadableText(backup->topic) << "\nPartitions: " << backup->partitions
                << "\nCreated:    " << absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", backup->created, absl::UTCTimeZone())
                << "\nBytes:      " << backup->bytes << "\nConfirmed:  " << backup->confirmed_partitions << " of "
-               << backup->partitions << " partitions, by a comparison of their replicas\n"
-               << verdict << '\n';
+               << backup->partitions << " partitions, by a comparison of their replicas\n";
+  if (!backup->companions.empty())
+    *context.out << "With:       " << ReadableText(absl::StrJoin(backup->companions, ", ")) << '\n';
+  *context.out << verdict << '\n';
   return kExitOk;
 }
 
@@ -202,6 +238,11 @@ void AddPartitionsCommand(CLI::App* app, Context* context) {
   recover->add_flag("--force", args->force, "Also if most voters run, or none has records; gives up damaged records")
       ->needs(one);
 
+  add_partition(add("repeat-dead-letters", "Try the messages again that couldn't be delivered", RunRepeatDeadLetters));
+  add_partition(add("drop-dead-letters", "Give up the messages that couldn't be delivered", RunDropDeadLetters));
+  add_partition(add("resume-messages", "After a restore or recovery: accept that some messages are lost or repeated",
+                    RunResumeMessages));
+
   CLI::App* backup = add("backup", "Copy each partition's state to this machine", RunPartitionsBackup);
   backup->add_option("--to", args->directory, "A new directory")->type_name("DIR")->required();
   CLI::Option* lost = backup->add_option("--lost", args->backup.lost, "Partitions without a working replica")
@@ -212,10 +253,12 @@ void AddPartitionsCommand(CLI::App* app, Context* context) {
           ->type_name("DIR")
           ->needs(lost);
   lost->needs(earlier);
+  backup->add_flag("--alone", args->backup.alone, "Leave out the topics that it exchanges messages with");
 
   CLI::App* restore = add("restore", "Create the topic from a backup", RunPartitionsRestore);
   restore->add_option("--from", args->directory, "The backup")->type_name("DIR")->required();
   restore->add_flag("--partial", args->restore.partial, "Let the partitions that the backup lacks begin empty");
+  restore->add_flag("--alone", args->restore.alone, "Leave out the backup's other topics");
   restore->add_option("--replication-factor", args->restore.replicas, "Instead of the backup's")
       ->type_name("N")
       ->transform(WholeNumber(1, INT16_MAX));

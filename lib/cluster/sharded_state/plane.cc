@@ -92,6 +92,10 @@ class HostedPlane final : public Plane {
              [this, id, accept_loss](Done own) { replicas_.Recover(id, accept_loss, std::move(own)); });
   }
 
+  [[nodiscard]] const PlaneOptions& options() const override { return context_.options; }
+  void WatchOutboxes(std::function<void(const PartitionId&)> watcher) override {
+    replicas_.WatchOutboxes(std::move(watcher));
+  }
   void YieldUntilCurrent() override {
     Post([this] {
       if (!context_.is_current() && !std::exchange(yields_, true)) host_->SetDraining(true);

@@ -37,6 +37,8 @@ struct PlaneOptions {
   struct Topic {
     ReplicaFactory state_machines = {};
     std::function<void(QuorumOptions& options)> configure = {};
+    std::vector<std::string> sends_to = {};
+    size_t send_queue_bytes = 0;
   };
   std::map<std::string, Topic, std::less<>> topics = {};
   // Changes budgets and timeouts. The plane sets the identity, the directory and the port.
@@ -97,6 +99,10 @@ class Plane {
   // With `accept_loss`, an empty or missing replica begins the partition anew.
   // Refused while the metadata name another leader, which a concurrent recovery is too.
   virtual void Recover(const PartitionId& id, bool accept_loss, Done done) = 0;
+  [[nodiscard]] virtual const PlaneOptions& options() const = 0;
+  // `watcher` hears of a partition that sends when it gets or loses its leader here, and of that leader's new messages.
+  // It runs on any thread, and must not block.
+  virtual void WatchOutboxes(std::function<void(const PartitionId&)> watcher) = 0;
   // Lets other hosts lead until this node's metadata are current.
   virtual void YieldUntilCurrent() = 0;
 

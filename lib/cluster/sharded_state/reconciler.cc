@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
 #include "cluster/sharded_state/controller_calls.h"
+#include "metadata/placement_section.h"
 #include "metadata/raft_founders.h"
 #include "quorum/engine.h"
 
@@ -82,6 +83,7 @@ bool Reconciler::Look(const PartitionId& id, Round* round) {
   // A state machine that hangs hears of no change, so the port has the last word.
   const std::shared_ptr<multiraft::GroupPort> port = context_.host->FindPort(GroupOf(id));
   const bool leads = leadership.is_self && port != nullptr && port->leads();
+  if (replica != nullptr) FollowPin(id, *replica, leads);
   if (record == nullptr || (!leads && partition->leader != context_.self)) {
     led_.erase(id);
     return true;
@@ -155,6 +157,26 @@ std::optional<Step> Reconciler::StepFor(const MetadataImage& image, const Partit
       view, metadata::StayingReplicas(*image.FindPartition(id.topic, id.partition)), static_cast<size_t>(led.failures));
   const auto is_same = [&step](const auto& other) { return other.second == step; };
   return std::ranges::count_if(moving_, is_same) < kStepsPerHostMax ? step : std::nullopt;
+}
+
+// The first node of a pin leads while it is fit. The sweep repeats an offer that it couldn't take.
+void Reconciler::FollowPin(const PartitionId& id, Replica& replica, bool leads) {
+  const auto& pins = metadata::PlacementOf(*context_.image).pins();
+  const auto pin = leads ? pins.find(id) : pins.end();
+  const NodeId first = pin == pins.end() ? kNoNode : pin->second.nodes.front();
+  replica.SetPreferred(first == context_.self);
+  const auto led = led_.find(id);
+  if (first == kNoNode || first == context_.self || led == led_.end()) return;
+  const Instant now = context_.clock->Now();
+  if (now - led->second.since < kElectionGrace || now < led->second.offers_lead_at) return;
+  const auto is_fit_first = [first](const PeerHostStatus& peer) {
+    return peer.id == first && peer.up && !peer.draining && !peer.sick && !peer.recovering;
+  };
+  const std::shared_ptr<multiraft::GroupPort> port = context_.host->FindPort(GroupOf(id));
+  if (port == nullptr || std::ranges::none_of(context_.host->links().Describe(), is_fit_first)) return;
+  port->WithEngine([&](quorum::Engine& engine) {
+    if (engine.OfferLeadership(first)) led->second.offers_lead_at = now + kAddTimeout;
+  });
 }
 
 // ---- Reports ----

@@ -39,6 +39,7 @@ class Reconciler {
     int failures = 0;
     std::vector<ReplicaKey> dismissed = {};
     std::map<NodeId, Instant> founders_awaited_at = {};  // when each had last yet to begin
+    Instant offers_lead_at = {};                         // a transfer that fails holds the partition's writes up
   };
   struct Round {
     std::vector<metadata::GroupReport> reports;
@@ -50,6 +51,7 @@ class Reconciler {
   [[nodiscard]] std::optional<GroupView> ViewOf(const PartitionId& id, const Led& led) const;
   [[nodiscard]] std::optional<Step> StepFor(const MetadataImage& image, const PartitionId& id,
                                             const GroupView& view) const;
+  void FollowPin(const PartitionId& id, Replica& replica, bool leads);
   void Report(const std::vector<metadata::GroupReport>& reports);
   void MoveAfterBarrier(std::vector<PartitionId> ids);
   void Move(const MetadataImage& image, const PartitionId& id);

@@ -1,5 +1,7 @@
 #include "cluster/sharded_state/replica.h"
 
+#include <cmath>
+
 namespace quorate::raft_topics {
 
 bool Replica::Use(absl::FunctionRef<void(QuorumNode&)> use) {
@@ -33,6 +35,30 @@ void Replica::SetLeadership(const Leadership& leadership) {
 Leadership Replica::leadership() const {
   const MutexLock lock(mutex_);
   return leadership_;
+}
+
+void Replica::SetDeliveryTrouble(std::string trouble) {
+  const MutexLock lock(mutex_);
+  delivery_trouble_ = std::move(trouble);
+}
+
+std::string Replica::delivery_trouble() const {
+  const MutexLock lock(mutex_);
+  return delivery_trouble_;
+}
+
+void Replica::MeasureCalls(Instant now) {
+  constexpr absl::Duration kPeriod = absl::Seconds(2);
+  const absl::Duration counted_for = now - counted_since_.value_or(now);
+  if (counted_since_.has_value() && counted_for < kPeriod) return;
+  counted_since_ = now;
+  if (counted_for >= kPeriod)
+    calls_per_second_ = std::llround(static_cast<double>(calls_.exchange(0)) / absl::ToDoubleSeconds(counted_for));
+}
+
+void Replica::SetPreferred(bool is_preferred) {
+  if (priority_ == kPriorityNever || std::exchange(is_preferred_, is_preferred) == is_preferred) return;
+  Use([&](QuorumNode& node) { node.SetPriority(is_preferred ? kPriorityMax : priority_).IgnoreError(); });
 }
 
 void Replica::Close() {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/sharded_state/message_calls.h"
 #include "cluster/sharded_state/replica_failure.h"
 #include "multiraft/host.h"
 #include "quorate/status.h"
@@ -90,6 +91,16 @@ void ReplicaDesk::Dispatch(const Request& request, Respond respond) {
   if (image->KindOf(id.topic) != TopicKind::kRaft) return std::move(respond)(RefuseOperator("it is no Raft topic"));
   if (request.action == wire::kListReplicas) return std::move(respond)(List(*host, *topic));
   if (request.action == wire::kRecoverReplica) return Recover(*host, id, request, std::move(respond));
+  if (request.action >= wire::kPauseMessages && request.action <= wire::kResumeMessages) {
+    return RunMessageAction(plane_->Find(id), request.action, static_cast<uint64_t>(request.transfer),
+                            static_cast<uint64_t>(request.position),
+                            [respond = std::move(respond)](const absl::StatusOr<int64_t>& count) mutable {
+                              if (!count.ok()) return std::move(respond)(RefuseOperator(count.status().message()));
+                              Response counted;
+                              counted.count = *count;
+                              std::move(respond)(std::move(counted));
+                            });
+  }
   absl::StatusOr<Response> response = RefuseOperator("the topic allows no such action");
   if (request.action == wire::kDownloadBackup) response = Download(id, request);
   if (request.action == wire::kCompareGroup) response = Compare(id, request);
@@ -102,6 +113,8 @@ void ReplicaDesk::Dispatch(const Request& request, Respond respond) {
 ReplicaDesk::Response ReplicaDesk::List(multiraft::Host& host, const TopicInfo& topic) const {
   Response response;
   response.serves_topic = plane_->FindTopic(topic.name).has_value();
+  if (const auto declared = plane_->options().topics.find(topic.name); declared != plane_->options().topics.end())
+    response.sends_to = declared->second.sends_to;
   for (const ClusterId& group : host.catalog().Groups()) {
     const std::optional<PartitionId> id = PartitionOf(group, topic.id, topic.partition_count);
     if (!id.has_value()) continue;
@@ -117,6 +130,12 @@ ReplicaDesk::Response ReplicaDesk::List(multiraft::Host& host, const TopicInfo& 
     const ReplicaPtr replica = plane_->Find(*id);
     const std::optional<QuorumDescription> own = replica == nullptr ? std::nullopt : replica->Describe();
     if (!own.has_value()) continue;
+    const quorum::MessageState::Summary messages = replica->messages().Summarize();
+    const std::string& state = replica->info().directory;
+    listed.calls_per_second = replica->calls_per_second();
+    listed.state_bytes = static_cast<int64_t>(BytesInTree(files_, state.substr(0, state.rfind('/'))));
+    listed.queued_messages = static_cast<int64_t>(messages.queued);
+    listed.dead_letters = static_cast<int64_t>(messages.dead_letters);
     listed.leads = own->fault.ok() && own->role == ReplicaRole::kLeader;
     // Without a leader, the replica's own text names the commands of a single quorum.
     listed.problem = own->leader == kNoNode ? "it knows no leader" : own->not_ready;

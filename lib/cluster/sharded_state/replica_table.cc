@@ -1,6 +1,7 @@
 #include "cluster/sharded_state/replica_table.h"
 
 #include <algorithm>
+#include <atomic>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -8,6 +9,7 @@
 #include "base/retry.h"
 #include "cluster/sharded_state/controller_calls.h"
 #include "cluster/sharded_state/guards.h"
+#include "cluster/sharded_state/message_calls.h"
 #include "metadata/raft_groups.h"
 #include "quorate/log_repair.h"
 #include "quorum/guarded.h"
@@ -91,6 +93,16 @@ bool ReplicaTable::IsShelved(const ClusterId& group) const {
   return shelved_.contains(group);
 }
 
+void ReplicaTable::WatchOutboxes(std::function<void(const PartitionId&)> watcher) {
+  const MutexLock lock(mutex_);
+  outbox_watcher_ = std::move(watcher);
+}
+
+void ReplicaTable::TellOfOutbox(const PartitionId& id) const {
+  const MutexLock lock(mutex_);
+  if (outbox_watcher_) outbox_watcher_(id);
+}
+
 bool ReplicaTable::Stores(const KnownTopic& topic) {
   return std::ranges::any_of(
       slots_, [&](const auto& slot) { return PartitionOf(slot.first, topic.id, topic.partitions).has_value(); });
@@ -116,7 +128,8 @@ void ReplicaTable::OnEvent(const GroupEvent& event, const DirectoryId& life) {
 
 Fate ReplicaTable::Judge(const ClusterId& group, Slot& slot, const DirectoryId& life) {
   const KnownTopic* const topic = context_.known.TopicOf(group);
-  if (topic != nullptr) slot.info = {topic->name, *PartitionOf(group, topic->id, topic->partitions), context_.self};
+  if (topic != nullptr)
+    slot.info = {topic->name, *PartitionOf(group, topic->id, topic->partitions), context_.self, {}, topic->partitions};
   // M-205: the voters that have taken over from a removed replica may have returned as older copies, or not at all.
   const bool may_be_best = marks_.Has(group) && !IsLedElsewhere(*context_.image, slot.info.id, context_.self);
   const Fate fate = FateOf(*context_.image, context_.is_current(),
@@ -195,6 +208,7 @@ void ReplicaTable::Tick() {
       if (now - slot.changed_at >= kReopenPauseMax) slot.failures = 0;
     }
   }
+  for (const ReplicaPtr& replica : All()) replica->MeasureCalls(now);
   RenewProblems();
 }
 
@@ -217,6 +231,7 @@ void ReplicaTable::RenewProblems() {
   std::set<ClusterId> shelved;
   std::map<PartitionId, std::string> lasting_failures;
   if (marks_.problem().has_value()) add(*marks_.problem());
+  for (const ReplicaPtr& replica : All()) std::ranges::for_each(MessageProblems(*replica), add);
   for (const auto& [group, slot] : slots_) {
     if (slot.fate != Fate::kOpen) shelved.insert(group);
     if (!slot.failure.ok() && slot.failures >= kLastingFailures)
@@ -346,17 +361,31 @@ absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder, boo
   dependencies.on_fault = [this, group](const absl::Status& cause) {
     context_.lane->Post([this, group, cause] { OnHalted(group, cause); });
   };
+  const auto leads = std::make_shared<std::atomic<bool>>(false);
+  const auto tell_if_leading = [this, leads, id = info.id] {
+    if (*leads) TellOfOutbox(id);
+  };
+  const auto messages = std::make_shared<quorum::MessageState>(
+      quorum::MessageState::Options{declared->second.sends_to, declared->second.send_queue_bytes, tell_if_leading});
+  const int priority = options.priority;
   absl::StatusOr<std::unique_ptr<QuorumNode>> node =
-      context_.host->OpenGroup(std::move(options), dependencies, assurances);
+      context_.host->OpenGroup(std::move(options), dependencies, assurances,
+                               [&messages](QuorumNode& created) { quorum::AttachMessageState(created, messages); });
   if (!node.ok()) return node.status();
   QuorumNode& opened = **node;
-  const auto replica = std::make_shared<Replica>(std::move(info), std::move(made), *std::move(node));
-  opened.WatchLeadership([this, own = replica.get()](const Leadership& leadership) {
+  const auto replica =
+      std::make_shared<Replica>(std::move(info), std::move(made), messages, *std::move(node), priority);
+  opened.WatchLeadership([this, leads, own = replica.get()](const Leadership& leadership) {
     own->SetLeadership(leadership);
     context_.lane->Post([this, id = own->info().id] { on_change_(id); });
+    if (own->messages().sends() && (leads->exchange(leadership.is_self) || leadership.is_self))
+      TellOfOutbox(own->info().id);
   });
-  const MutexLock lock(mutex_);
-  open_[replica->info().id] = replica;
+  {
+    const MutexLock lock(mutex_);
+    open_[replica->info().id] = replica;
+  }
+  tell_if_leading();
   return absl::OkStatus();
 }
 
@@ -368,6 +397,7 @@ void ReplicaTable::Close(const PartitionId& id) {
     open_.erase(id);
   }
   replica->Close();
+  if (replica->messages().sends()) TellOfOutbox(id);
 }
 
 // M-203: the shared log may have the last copy of acknowledged writes, so the folder takes the group's part with it.

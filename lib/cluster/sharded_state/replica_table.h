@@ -38,6 +38,8 @@ class ReplicaTable {
   // Whether the replica is meant to be closed. It lags by half a second.
   [[nodiscard]] bool IsShelved(const ClusterId& group) const;
 
+  void WatchOutboxes(std::function<void(const PartitionId&)> watcher);  // as in Plane; from any thread
+
   void OnEvent(const GroupEvent& event, const DirectoryId& life);  // `life` is the replica's directory id
   // The metadata have changed.
   void Review(const ClusterId& group);
@@ -95,6 +97,7 @@ class ReplicaTable {
   void HeedConsent();
   void RenewProblems();
 
+  void TellOfOutbox(const PartitionId& id) const;  // on any thread
   // On a worker.
   absl::Status Open(ReplicaInfo info, const std::string& folder, bool may_campaign, quorum::Assurances assurances);
   void Close(const PartitionId& id);
@@ -109,6 +112,7 @@ class ReplicaTable {
   std::vector<HealthProblem> problems_ QUORATE_GUARDED_BY(mutex_);
   std::map<PartitionId, std::string> lasting_failures_ QUORATE_GUARDED_BY(mutex_);
   std::set<ClusterId> shelved_ QUORATE_GUARDED_BY(mutex_);
+  std::function<void(const PartitionId&)> outbox_watcher_ QUORATE_GUARDED_BY(mutex_);
   size_t jobs_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool is_closing_ QUORATE_GUARDED_BY(mutex_) = false;
 

@@ -21,6 +21,7 @@
 #include "net/resolver.h"
 #include "node/declared_topics.h"
 #include "node/key_service.h"
+#include "node/member_start.h"
 #include "node/test_cluster/cluster_faults.h"
 #include "node/test_cluster/leader_mover.h"
 #include "node/test_cluster/test_properties.h"
@@ -219,6 +220,10 @@ class Cluster final : public TestCluster {
     const std::lock_guard<std::mutex> lock(mutex_);
     return IsMember(id) ? MemberOf(id).node.get() : nullptr;
   }
+  [[nodiscard]] ClusterMember* member(int id) override {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return IsMember(id) ? MemberOf(id).instance.lock().get() : nullptr;
+  }
   absl::Status CreateTopic(NewTopic topic) override;
   void Kill(int id) override;
   absl::Status Start(int id) override;
@@ -264,8 +269,9 @@ class Cluster final : public TestCluster {
     NodeOptions options;
     Endpoint for_clients;
     std::shared_ptr<HeldPorts> network;
-    std::shared_ptr<DataPlane> plane;  // guarded by mutex_; outlives `node`
-    std::unique_ptr<Node> node;        // guarded by mutex_
+    std::shared_ptr<DataPlane> plane;       // guarded by mutex_; outlives `node`
+    std::shared_ptr<Node> node;             // guarded by mutex_
+    std::weak_ptr<ClusterMember> instance;  // guarded by mutex_; `node` owns it
     ClusterId cluster;
     bool is_wiped = false;  // guarded by mutex_; true from WipeDisk until the node is a voter again
 
@@ -273,20 +279,26 @@ class Cluster final : public TestCluster {
   };
 
   [[nodiscard]] bool IsMember(int id) const { return id >= 1 && id <= given_.nodes; }
+  [[nodiscard]] bool HasStateMachines(const std::string& topic) const {
+    const auto declared = std::ranges::find(given_.topics, topic, &DeclaredTopic::name);
+    return given_.state_machines.contains(topic) || (declared != given_.topics.end() && declared->state_machines);
+  }
   Member& MemberOf(int id) { return members_[static_cast<size_t>(id) - 1]; }
   [[nodiscard]] absl::StatusOr<NodeOptions> SharedOptions() const;
   absl::Status Launch(int id);
+  absl::Status LaunchMember(int id, NodeOptions options, NodeDependencies dependencies);
   absl::Status AwaitService(int id);
   // The members are destroyed in reverse order, so the data plane goes after its node.
   struct TakenNode {
     std::shared_ptr<DataPlane> plane;
-    std::unique_ptr<Node> node;
+    std::shared_ptr<Node> node;
   };
   TakenNode TakeNode(int id);
   [[nodiscard]] std::string PlaneDirectory(int id) const { return absl::StrCat(directory_, "/data-plane-", id); }
   absl::Status CheckRunning(int id);
-  absl::StatusOr<std::string> CallByKey(int id,
-                                        absl::FunctionRef<void(node::KeyService&, node::KeyService::Done)> call);
+  // `call` gets the node's ClusterMember or KeyService.
+  template <typename Call>
+  absl::StatusOr<std::string> CallByKey(int id, Call call);
   absl::Status SetIsolated(int id, bool isolated);
   ReachableImages Reachable();
   // Counts the nodes that can still vote, which are those whose disk isn't wiped. The node `except` isn't counted.
@@ -375,12 +387,12 @@ absl::Status Cluster::Prepare() {
   for (size_t i = 0; i < members_.size(); ++i) {
     NodeOptions& options = members_[i].options;
     for (const Voter& voter : voters) options.bootstrap_servers.push_back(voter.endpoints[0]);
-    if (!kept_cluster.empty()) {
+    if (!kept_cluster.empty() || !given_.topics.empty()) {
       // A cluster in the caller's directory may restart on different ports. Give it a static quorum, because a static
-      // quorum stores no addresses on disk.
+      // quorum stores no addresses on disk. A ClusterMember always has one.
       for (const Voter& voter : voters)
         options.static_voters.push_back({{voter.key.id, DirectoryId()}, voter.endpoints});
-      options.format_if_empty = NodeFormat{.cluster_id = kept_cluster};
+      options.format_if_empty = NodeFormat{.cluster_id = kept_cluster.empty() ? cluster.ToString() : kept_cluster};
       continue;
     }
     DirectoryIdentity identity;
@@ -412,6 +424,7 @@ absl::Status Cluster::Launch(int id) {
   dependencies.log_sink = given_.log_sink;
   dependencies.network = faults_.Wrap(NodeId(id), member.network);
   dependencies.faults = &faults_;
+  if (!given_.topics.empty()) return LaunchMember(id, std::move(options), std::move(dependencies));
   std::shared_ptr<DataPlane> plane;
   if (given_.data_plane) {
     if (absl::Status made = files_.CreateDirectories(PlaneDirectory(id)); !made.ok()) return made;
@@ -435,6 +448,35 @@ absl::Status Cluster::Launch(int id) {
   return absl::OkStatus();
 }
 
+// The plan is that of ClusterMember::Open, with the test cluster's own identity, ports and defaults.
+absl::Status Cluster::LaunchMember(int id, NodeOptions options, NodeDependencies dependencies) {
+  ClusterMemberOptions wanted{
+      .cluster_name = MemberOf(id).cluster.ToString(), .id = options.id, .topics = given_.topics};
+  for (const Voter& voter : options.static_voters) {
+    absl::StrAppend(&wanted.members, wanted.members.empty() ? "" : ",", voter.key.id.value(), "@",
+                    voter.endpoints.front().Address());
+  }
+  wanted.storage.path = options.log_dirs.front();
+  wanted.kafka = KafkaBroker(MemberOf(id).for_clients.Address());
+  wanted.configure = [&options](NodeOptions& node) {
+    options.bootstrap_servers.clear();
+    options.founding = node.founding;
+    options.data_plane_threads = node.data_plane_threads;
+    options.data_plane_fails_shards = node.data_plane_fails_shards;
+    options.separate_client_callbacks = node.separate_client_callbacks;
+    node = options;
+  };
+  absl::StatusOr<node::MemberPlan> plan = node::PlanMember(std::move(wanted), std::move(dependencies));
+  if (!plan.ok()) return plan.status();
+  absl::StatusOr<std::unique_ptr<ClusterMember>> started = node::StartMember(*std::move(plan));
+  if (!started.ok()) return started.status();
+  const std::shared_ptr<ClusterMember> instance = *std::move(started);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  MemberOf(id).instance = instance;
+  MemberOf(id).node = {instance, instance->node()};
+  return absl::OkStatus();
+}
+
 absl::Status Cluster::AwaitService(int id) {
   Node* started = node(id);
   if (started == nullptr) return BadNode(id, "was stopped meanwhile");
@@ -453,6 +495,9 @@ absl::Status Cluster::StartAll() {
   }
   for (int id = 1; id <= given_.nodes; ++id) {
     if (absl::Status served = AwaitService(id); !served.ok()) return served;
+  }
+  for (int id = 1; id <= given_.nodes && !given_.topics.empty(); ++id) {
+    if (absl::Status ready = member(id)->WaitUntilReady(given_.start_timeout); !ready.ok()) return ready;
   }
   return absl::OkStatus();
 }
@@ -473,6 +518,7 @@ absl::Status Cluster::Start(int id) {
 Cluster::TakenNode Cluster::TakeNode(int id) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!IsMember(id)) return {};
+  MemberOf(id).instance.reset();
   return {std::move(MemberOf(id).plane), std::move(MemberOf(id).node)};
 }
 
@@ -523,13 +569,16 @@ absl::Status Cluster::CheckRunning(int id) {
   return node(id) != nullptr ? absl::OkStatus() : BadNode(id, IsMember(id) ? "is down" : "doesn't exist");
 }
 
-absl::StatusOr<std::string> Cluster::CallByKey(
-    int id, absl::FunctionRef<void(node::KeyService&, node::KeyService::Done)> call) {
+template <typename Call>
+absl::StatusOr<std::string> Cluster::CallByKey(int id, Call call) {
   if (absl::Status running = CheckRunning(id); !running.ok()) return running;
   std::unique_lock<std::mutex> lock(mutex_);
   const std::shared_ptr<node::KeyService> keys = MemberOf(id).keys;
+  ClusterMember* const instance = MemberOf(id).instance.lock().get();
   lock.unlock();
-  if (keys == nullptr) return BadNode(id, "has no TestClusterOptions::state_machines");
+  if (instance != nullptr)
+    return node::KeyService::Wait([&](node::KeyService::Done done) { call(*instance, std::move(done)); });
+  if (keys == nullptr) return BadNode(id, "has no TestClusterOptions::topics or state_machines");
   return node::KeyService::Wait([&](node::KeyService::Done done) { call(*keys, std::move(done)); });
 }
 
@@ -605,7 +654,7 @@ absl::Status Cluster::MoveLeader(const TopicPartition& partition, int id) {
                    [&](const auto& each) { return FindByName(*each.second, partition).has_value(); })) {
     return MakeKafkaError(kafka_errors::kUnknownTopicOrPartition, absl::StrCat("there is no ", name));
   }
-  if (given_.state_machines.contains(partition.topic)) {
+  if (HasStateMachines(partition.topic)) {
     return MakeError(
         Reason::kInvalidArgument, Outcome::kNotApplied,
         absl::StrCat(name, " is a Raft group, and elects its own leader: stop or isolate the present one"));
@@ -676,7 +725,7 @@ absl::Status Cluster::CreateTopic(NewTopic topic) {
   }
   if (up.empty()) return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "all nodes are down or isolated");
   const std::string name = topic.name;
-  if (given_.state_machines.contains(name)) topic.configs.emplace(kDataPlaneKey, "raft");
+  if (HasStateMachines(name)) topic.configs.emplace(kDataPlaneKey, "raft");
   const auto results = quorate::Await<absl::StatusOr<std::vector<TopicResult>>>(
       [&](auto done) { up.front()->CreateTopics({std::move(topic)}, false, given_.start_timeout, std::move(done)); });
   if (!results.ok()) return results.status();
@@ -695,6 +744,10 @@ absl::Status Cluster::CreateTopic(NewTopic topic) {
 absl::StatusOr<std::unique_ptr<TestCluster>> TestCluster::Create(TestClusterOptions options) {
   if (options.nodes < 1 || options.nodes > 15) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a test cluster must have 1 to 15 nodes");
+  }
+  if (!options.topics.empty() && (options.data_plane || !options.state_machines.empty())) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "topics takes the place of data_plane and state_machines");
   }
   if (options.host.empty()) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the host is empty");
   if (!net::Names::IsAddress(options.host) && options.host.find_first_of(":/ ") != std::string::npos) {

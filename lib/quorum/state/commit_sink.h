@@ -43,6 +43,7 @@ struct CapturedState {
   SnapshotKind kind = SnapshotKind::kWhole;
   std::weak_ptr<OwnedFolder> folder = {};  // a checkpoint's files, which the source owns
   StateVersions versions = {};
+  uint64_t message_records = 0;  // the last so many of the session records, which a backup keeps
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 

@@ -15,6 +15,7 @@ namespace {
 
 constexpr uint8_t kNoteVersion = 1;
 constexpr uint8_t kNoteWithVersions = 2;
+constexpr uint8_t kNoteWithMessages = 3;
 constexpr uint8_t kHasRecords = 1;
 constexpr uint8_t kPrecedesLog = 2;
 constexpr uint8_t kHasSoleVoter = 4;
@@ -42,7 +43,8 @@ absl::Status DamagedNote() {
 
 NoteEncoder::NoteEncoder(const DatabaseNote& note) {
   const std::string versions = EncodeVersions(note.versions);
-  AppendLittleEndian(versions.empty() ? kNoteVersion : kNoteWithVersions, &bytes_);
+  const uint8_t plain_format = versions.empty() ? kNoteVersion : kNoteWithVersions;
+  AppendLittleEndian(note.messages.empty() ? plain_format : kNoteWithMessages, &bytes_);
   AppendLittleEndian(
       static_cast<uint8_t>((note.has_records ? kHasRecords : 0) | (note.precedes_log ? kPrecedesLog : 0) |
                            (note.has_sole_voter ? kHasSoleVoter : 0) | (note.marks.differs ? kMarkedAsDifferent : 0) |
@@ -53,9 +55,12 @@ NoteEncoder::NoteEncoder(const DatabaseNote& note) {
   AppendLittleEndian(note.position.epoch.value(), &bytes_);
   AppendLittleEndian(note.position.end.value(), &bytes_);
   AppendLittleEndian(note.append_time_ms, &bytes_);
-  if (versions.empty()) return;
+  if (versions.empty() && note.messages.empty()) return;
   AppendLittleEndian(static_cast<uint32_t>(versions.size()), &bytes_);
   bytes_ += versions;
+  if (note.messages.empty()) return;
+  AppendLittleEndian(static_cast<uint32_t>(note.messages.size()), &bytes_);
+  bytes_ += note.messages;
 }
 
 void NoteEncoder::AddResults(Offset offset, const std::vector<std::string>& results) {
@@ -78,7 +83,7 @@ absl::StatusOr<DatabaseNote> DecodeNote(absl::string_view bytes, SessionResults*
   if (Crc32c(body) != ReadLittleEndian<uint32_t>(bytes.data() + body.size())) return DamagedNote();
   ByteReader in(body);
   const auto format = in.Take<uint8_t>();
-  if (format != kNoteVersion && format != kNoteWithVersions) {
+  if (format < kNoteVersion || format > kNoteWithMessages) {
     return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
                      "a later version of quorate wrote the database's note: run that version on this node");
   }
@@ -94,11 +99,12 @@ absl::StatusOr<DatabaseNote> DecodeNote(absl::string_view bytes, SessionResults*
   note.position.epoch = Epoch(in.Take<int32_t>());
   note.position.end = Offset(in.Take<int64_t>());
   note.append_time_ms = in.Take<int64_t>();
-  if (format == kNoteWithVersions) {
+  if (format >= kNoteWithVersions) {
     absl::StatusOr<StateVersions> versions = DecodeVersions(in.TakeString<uint32_t>(body.size()));
     if (!versions.ok()) return DamagedNote();
     note.versions = *std::move(versions);
   }
+  if (format == kNoteWithMessages) note.messages = std::string(in.TakeString<uint32_t>(body.size()));
   results->clear();
   while (in.ok() && !in.AtEnd()) {
     std::vector<std::string>& own = (*results)[Offset(in.Take<int64_t>())];

@@ -54,6 +54,7 @@ struct DatabaseNote {
   StateMarks marks = {};
   StateVersions versions = {};
   bool is_unwritten = false;  // despite `has_records`, the quorum is new (VersionsReport::is_new)
+  std::string messages = {};  // MessageState::Encode
   friend bool operator==(const DatabaseNote&, const DatabaseNote&) = default;
 };
 

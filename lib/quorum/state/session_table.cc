@@ -23,6 +23,8 @@ constexpr uint8_t kSessionTag = 0;
 constexpr uint8_t kAppliedTag = 1;
 constexpr uint8_t kVersionsTag = 2;
 constexpr uint8_t kChecksummedTag = 3;
+constexpr uint8_t kMessagesTag = 4;
+constexpr size_t kMessagesPieceBytes = 512u << 10;
 
 constexpr size_t kResultOverheadBytes = 32;
 
@@ -254,7 +256,15 @@ std::vector<std::string> SessionTable::Encode(absl::string_view versions) const 
   return records;
 }
 
-absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count, std::string* versions) {
+std::vector<std::string> SessionTable::EncodeMessages(absl::string_view messages) {
+  std::vector<std::string> records;
+  for (size_t at = 0; at < messages.size(); at += kMessagesPieceBytes)
+    records.push_back(static_cast<char>(kMessagesTag) + std::string(messages.substr(at, kMessagesPieceBytes)));
+  return records;
+}
+
+absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count, std::string* versions,
+                                std::string* messages) {
   *this = SessionTable();
   Session* session = nullptr;
   for (uint64_t i = 0; i < count; ++i) {
@@ -274,6 +284,9 @@ absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count, std::s
       if (is_valid && next.id.offset != kNoOffset) session = Add(std::move(next));
     } else if (tag == kVersionsTag && versions != nullptr) {
       *versions = std::string((*record)->substr(1));
+      is_valid = true;
+    } else if (tag == kMessagesTag && messages != nullptr) {
+      absl::StrAppend(messages, (*record)->substr(1));
       is_valid = true;
     } else if ((tag == kAppliedTag || tag == kChecksummedTag) && session != nullptr) {
       const auto sequence = in.Take<uint64_t>();

@@ -62,8 +62,11 @@ class SessionTable {
   // Encodes the table for a snapshot, where its records precede the state machine's records. Returns no records if no
   // session was ever opened. The encoded `versions` of the state (state_versions.h) go along, unless they are empty.
   [[nodiscard]] std::vector<std::string> Encode(absl::string_view versions = {}) const;
+  // The records for an encoded MessageState, which follow those of Encode.
+  static std::vector<std::string> EncodeMessages(absl::string_view messages);
   // Replaces the table with the next `count` records.
-  absl::Status Load(SnapshotRecords& records, uint64_t count, std::string* versions = nullptr);
+  absl::Status Load(SnapshotRecords& records, uint64_t count, std::string* versions = nullptr,
+                    std::string* messages = nullptr);
 
   [[nodiscard]] size_t sessions() const { return sessions_.size(); }
   // Whether a snapshot says that its state differs from the majority's (soundness.h).

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "quorum/state/apply/catch_up.h"
+#include "quorum/state/message_records.h"
 #include "quorum/writes/calls.h"
 
 namespace quorate::quorum {
@@ -17,7 +18,8 @@ absl::Status ValidationIsLate() {
 }  // namespace
 
 absl::Status ValidateRecords(const QuorumOptions& options, const Proposal& proposal) {
-  for (const std::string& record : proposal.records) {
+  const size_t own_records = IsMessageProposal(proposal.id) ? 1 : 0;
+  for (const std::string& record : absl::MakeConstSpan(proposal.records).subspan(own_records)) {
     if (absl::Status valid = options.validate(record); !valid.ok()) return valid;
   }
   return absl::OkStatus();

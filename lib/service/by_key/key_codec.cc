@@ -64,10 +64,11 @@ absl::StatusOr<KeyRequest> DecodeKeyRequest(absl::string_view bytes) {
   request.topic_id = TakeKeyUuid(&in);
   request.partition = in.Take<int32_t>();
   StreamRequest body;
-  if (!DecodePropose(TakeKeyText(&in), &body).ok() || !in.AtEnd() || request.kind > KeyRequest::Kind::kRoutes ||
+  if (!DecodePropose(TakeKeyText(&in), &body).ok() || !in.AtEnd() || request.kind > KeyRequest::Kind::kDelivery ||
       flags > 1 || request.partition < 0 || request.topic.size() > limits::kTopicNameBytesMax ||
       !body.proposals.front().proposal_id.has_value() ||
-      (request.kind == KeyRequest::Kind::kQuery && body.records.size() != 1)) {
+      (request.kind == KeyRequest::Kind::kQuery && body.records.size() != 1) ||
+      (request.kind == KeyRequest::Kind::kDelivery && (!request.from_instance || body.records.empty()))) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "not a valid call by key");
   }
   for (const absl::string_view record : body.records) request.proposal.records.emplace_back(record);

@@ -24,7 +24,8 @@ inline constexpr char kKeyMethod[] = "/quorate.v1.Keys/Call";
 
 struct KeyRequest {
   // The first two get a ProposeResponse, in which a query's one result is its answer. kLeader gets a LeaderResponse.
-  enum class Kind : uint8_t { kWrite = 0, kQuery = 1, kLeader = 2, kRoutes = 3 };
+  // The records of kDelivery are a quorum::Delivery and its messages, and its one result is a quorum::Receipt.
+  enum class Kind : uint8_t { kWrite = 0, kQuery = 1, kLeader = 2, kRoutes = 3, kDelivery = 4 };
 
   Kind kind = Kind::kRoutes;
   bool from_instance = false;  // the caller claims a node's rights instead of rights to the topic

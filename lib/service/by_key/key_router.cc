@@ -353,6 +353,7 @@ void KeyRouterImpl::Send(uint64_t number) {
 
   KeyRequest request = RequestTo(partition, is_query ? KeyRequest::Kind::kQuery : KeyRequest::Kind::kWrite);
   if (is_query) {
+    if (call.given.is_delivery) request.kind = KeyRequest::Kind::kDelivery;
     request.proposal.records = call.given.records;
     call.query = {.server = partition.target, .ask_at = now};
   } else {

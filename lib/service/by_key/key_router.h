@@ -37,6 +37,8 @@ struct KeyCall {
   absl::AnyInvocable<void(absl::StatusOr<Proposed>)&&> done = {};
   // For a query, instead of `key`. It runs on the executor, and again if the topic is replaced. It may begin calls.
   std::function<int32_t(const KeyRoutes&)> choose_partition = {};
+  // With `is_query` and `choose_partition`: it brings messages, and is as free to repeat as a query.
+  bool is_delivery = false;
 };
 
 inline absl::StatusOr<ReadAnswer> AsReadAnswer(absl::StatusOr<Proposed> queried) {

@@ -9,11 +9,13 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "base/metrics_builder.h"
 #include "cluster/client/admin/calls.h"
 #include "cluster/client/cluster_client.h"
+#include "cluster/sharded_state/feed.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
 #include "wire/messages/share_groups.h"
@@ -132,6 +134,9 @@ void ReadCoordinator(client::ClusterClient& cluster, NodeId coordinator, size_t 
     survey->problem = absl::StrCat("broker ", coordinator.value(), " doesn't list its groups");
     return;
   }
+  // A feed's offset counts its messages, and says nothing about the topic's end.
+  std::erase_if(response->groups,
+                [](const ListedGroup& group) { return absl::StartsWith(group.group_id, raft_topics::kFeedPrefix); });
   int64_t& omitted = survey->omitted[coordinator] = std::ssize(response->groups);
   // Groups with members come first, since their lag matters most.
   std::stable_partition(response->groups.begin(), response->groups.end(), &HasMembers);

@@ -22,8 +22,12 @@
 namespace quorate {
 class DataPlane;
 namespace raft_topics {
+class Feeds;
 class Plane;
 }  // namespace raft_topics
+namespace requests {
+class Requests;
+}  // namespace requests
 }  // namespace quorate
 
 namespace quorate::node {
@@ -42,6 +46,8 @@ struct InstancePort {
   // Runs the application's code as a callback of the node (PublisherHub::CallHost).
   std::function<void(absl::FunctionRef<void()> callback)> run_callback = {};
   std::function<ClusterIdentity()> identity = {};
+  std::shared_ptr<raft_topics::Feeds> feeds = {};  // null without a Kafka broker
+  requests::Requests* requests = nullptr;
 };
 
 // As in ClusterMemberOptions. Each may be null.

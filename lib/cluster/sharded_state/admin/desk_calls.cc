@@ -35,12 +35,13 @@ wire::RaftReplicasRequest DeskRequest(int8_t action, const Uuid& topic, int32_t 
 }
 
 absl::StatusOr<wire::RaftReplicasResponse> CallDesk(AdminClient& admin, NodeId instance,
-                                                    const wire::RaftReplicasRequest& request) {
+                                                    const wire::RaftReplicasRequest& request, bool tries_once) {
   client::ClusterClient* const sender = client::ClusterClientOf(admin);
   if (sender == nullptr) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the client isn't quorate's");
   const client::Effect effect =
       request.action == wire::kRecoverReplica ? client::Effect::kOnce : client::Effect::kIdempotent;
-  auto response = sender->Send<wire::RaftReplicasResponse>(request, client::Route::Broker(instance), effect);
+  const client::Route route = tries_once ? client::Route::Broker(instance).Once() : client::Route::Broker(instance);
+  auto response = sender->Send<wire::RaftReplicasResponse>(request, route, effect);
   if (!response.ok()) return client::WithContext(absl::StrCat("instance ", instance.value()), response.status());
   return response;
 }

@@ -19,7 +19,7 @@ namespace quorate::raft_topics {
 absl::StatusOr<TopicDescription> DescribeRaftTopic(AdminClient& admin, const std::string& name);
 wire::RaftReplicasRequest DeskRequest(int8_t action, const Uuid& topic, int32_t partition);
 absl::StatusOr<wire::RaftReplicasResponse> CallDesk(AdminClient& admin, NodeId instance,
-                                                    const wire::RaftReplicasRequest& request);
+                                                    const wire::RaftReplicasRequest& request, bool tries_once = false);
 // The pure part of DescribeRaftPartitions. `lists` has the running instances' answers to kListReplicas.
 absl::StatusOr<std::vector<RaftPartitionDescription>> JudgePartitions(
     const TopicDescription& topic, const std::map<NodeId, wire::RaftReplicasResponse>& lists);

@@ -17,7 +17,11 @@ RaftReplicaDescription FromListedReplica(NodeId instance, const wire::RaftReplic
                                  .log_end = {Epoch(listed.last_epoch), Offset(listed.log_end)},
                                  .leads = listed.leads,
                                  .problem = listed.problem,
-                                 .awaits_best_log = listed.marked};
+                                 .awaits_best_log = listed.marked,
+                                 .calls_per_second = listed.calls_per_second,
+                                 .bytes = listed.state_bytes,
+                                 .queued_messages = listed.queued_messages,
+                                 .dead_letters = listed.dead_letters};
   for (const auto& seat : listed.voters)
     replica.voters.push_back({NodeId(seat.broker_id), DirectoryId(seat.directory_id)});
   return replica;

@@ -14,6 +14,7 @@
 #include "absl/time/clock.h"
 #include "base/crc32c.h"
 #include "cluster/client/errors.h"
+#include "cluster/sharded_state/admin/backup_pause.h"
 #include "cluster/sharded_state/admin/desk_calls.h"
 #include "cluster/sharded_state/replica_failure.h"
 #include "quorate/metadata.h"
@@ -40,6 +41,7 @@ struct BackupIndex {
   std::vector<BackupInfo> partitions;
   std::string mark;  // tells this backup from others
   std::set<int32_t> missing = {};
+  std::vector<BackupIndex> companions = {};
 };
 
 template <typename... Parts>
@@ -56,6 +58,14 @@ std::string BackupOfPartition(const std::string& directory, int32_t partition) {
   return storage::JoinPath(directory, absl::StrCat(partition));
 }
 
+std::string BackupOfCompanion(const std::string& directory, size_t number) {
+  return storage::JoinPath(directory, absl::StrCat("companion-", number));
+}
+
+std::string MarkOfIndex(int64_t created_ms, absl::string_view lines) {
+  return absl::StrCat(created_ms, "-", absl::Hex(Crc32c(lines)));
+}
+
 absl::StatusOr<BackupIndex> ReadVerifiedIndex(FileSystem* files, const std::string& directory) {
   const auto unusable = [&](const auto&... why) {
     return TopicBackupError(Reason::kCorruption, directory, " is no usable backup of a topic: ", why...);
@@ -66,7 +76,7 @@ absl::StatusOr<BackupIndex> ReadVerifiedIndex(FileSystem* files, const std::stri
   const std::string lines = text->substr(0, text->rfind('#'));
   if (quorum::SealedManifest(lines) != *text) return unusable("its index is damaged or truncated");
   std::map<std::string, std::string> values = absl::StrSplit(lines, absl::ByAnyChar("=\n"));
-  if (values["version"] != "1" && values["version"] != "2")
+  if (values["version"] != "1" && values["version"] != "2" && values["version"] != "3")
     return TopicBackupError(Reason::kUnsupportedVersion, "a later version of quorate wrote the backup ", directory);
   int32_t partitions = 0, replicas = 0;
   int64_t created_ms = 0;
@@ -76,7 +86,7 @@ absl::StatusOr<BackupIndex> ReadVerifiedIndex(FileSystem* files, const std::stri
   }
   BackupIndex index{{values["topic"], partitions, static_cast<int16_t>(replicas), 0, absl::FromUnixMillis(created_ms)},
                     {},
-                    absl::StrCat(created_ms, "-", absl::Hex(Crc32c(lines)))};
+                    MarkOfIndex(created_ms, lines)};
   for (int32_t i = 0; i < partitions; ++i) {
     if (values.contains(absl::StrCat("missing.", i))) {
       index.missing.insert(i);
@@ -90,6 +100,14 @@ absl::StatusOr<BackupIndex> ReadVerifiedIndex(FileSystem* files, const std::stri
     index.info.bytes += backup->bytes;
     if (backup->is_confirmed) ++index.info.confirmed_partitions;
     index.partitions.push_back(*backup);
+  }
+  for (size_t i = 0; values.contains(absl::StrCat("companion.", i)); ++i) {
+    absl::StatusOr<BackupIndex> companion = ReadVerifiedIndex(files, BackupOfCompanion(directory, i));
+    if (!companion.ok()) return companion.status();
+    if (companion->mark != values[absl::StrCat("companion.", i)])
+      return unusable("its folder companion-", i, " belongs to another backup");
+    index.info.companions.push_back(companion->info.topic);
+    index.companions.push_back(*std::move(companion));
   }
   return index;
 }
@@ -108,10 +126,11 @@ absl::Status MakeBackupDirectory(FileSystem* files, const std::string& directory
 }
 
 absl::Status DownloadFrom(AdminClient& admin, NodeId instance, wire::RaftReplicasRequest request, FileSystem* files,
-                          const std::string& folder) {
+                          const std::string& folder, BackupPause& messages) {
   absl::Status status = quorum::RemoveTree(files, folder);
   if (status.ok()) status = storage::CreateDirectoryDurably(files, folder);
   for (absl::Duration pause = absl::Milliseconds(2); status.ok();) {
+    if (absl::Status paused = messages.RenewIfDue(); !paused.ok()) return paused;
     absl::StatusOr<wire::RaftReplicasResponse> response = CallDesk(admin, instance, request);
     if (!response.ok()) return response.status();
     quorum::BackupPart part{std::move(response->data)};
@@ -126,12 +145,12 @@ absl::Status DownloadFrom(AdminClient& admin, NodeId instance, wire::RaftReplica
 
 // An outdated leader does no harm, because a backup begins with a read barrier.
 absl::Status DownloadPartition(AdminClient& admin, const TopicDescription& topic, int32_t index, FileSystem* files,
-                               const std::string& directory) {
+                               const std::string& directory, BackupPause& messages) {
   const NodeId leader = topic.partitions[static_cast<size_t>(index)].leader;
   if (leader == kNoNode) return TopicBackupError(Reason::kNoLeader, "it has no leader");
   const std::string folder = BackupOfPartition(directory, index);
   absl::Status status =
-      DownloadFrom(admin, leader, DeskRequest(wire::kDownloadBackup, topic.topic_id, index), files, folder);
+      DownloadFrom(admin, leader, DeskRequest(wire::kDownloadBackup, topic.topic_id, index), files, folder, messages);
   if (!status.ok()) quorum::RemoveTree(files, folder).IgnoreError();
   return status;
 }
@@ -148,14 +167,16 @@ absl::Status RenewTopic(AdminClient& admin, TopicDescription* topic) {
 // Takes each partition that it has copied out of `missing`. Those that fail wait for the next round, and so hold up no
 // other. `cause` gets the last such failure.
 absl::Status DownloadPartitions(AdminClient& admin, TopicDescription topic, FileSystem* files,
-                                const std::string& directory, std::set<int32_t>* missing, absl::Status* cause) {
+                                const std::string& directory, BackupPause& messages, std::set<int32_t>* missing,
+                                absl::Status* cause) {
   bool is_outdated = false;
   for (int round = 0; round < kDownloadAttempts && !missing->empty(); ++round) {
     if (round > 0) absl::SleepFor(kDownloadBackoff);
     for (const int32_t index : std::set(*missing)) {
       if (absl::Status renewed = is_outdated ? RenewTopic(admin, &topic) : absl::OkStatus(); !renewed.ok())
         return renewed;
-      const absl::Status copied = DownloadPartition(admin, topic, index, files, directory);
+      const absl::Status copied = DownloadPartition(admin, topic, index, files, directory, messages);
+      if (absl::Status paused = messages.RenewIfDue(); !paused.ok()) return paused;
       is_outdated = !copied.ok() && topic.partitions[static_cast<size_t>(index)].leader != kNoNode;
       if (copied.ok()) missing->erase(index);
       if (!copied.ok()) *cause = client::WithContext(absl::StrCat(topic.name, "-", index), copied);
@@ -166,7 +187,7 @@ absl::Status DownloadPartitions(AdminClient& admin, TopicDescription topic, File
 }
 
 absl::Status CopyLostPartitions(AdminClient& admin, const TopicDescription& topic, const TopicBackupOptions& options,
-                                FileSystem* files, const std::string& directory) {
+                                FileSystem* files, const std::string& directory, BackupPause& messages) {
   if (options.lost.empty()) return absl::OkStatus();
   const absl::StatusOr<BackupIndex> earlier = ReadVerifiedIndex(files, options.lost_from);
   if (!earlier.ok()) return earlier.status();
@@ -177,7 +198,7 @@ absl::Status CopyLostPartitions(AdminClient& admin, const TopicDescription& topi
     if (i >= topic.partitions.size() || earlier->missing.contains(lost))
       return TopicBackupError(Reason::kRefused, options.lost_from, " has no partition ", lost);
     // A partition that halts at a bad record has a leader now and then.
-    if (DownloadPartition(admin, topic, lost, files, directory).ok())
+    if (DownloadPartition(admin, topic, lost, files, directory, messages).ok())
       return TopicBackupError(Reason::kRefused, "partition ", lost, " has a leader, and isn't lost");
     absl::Status copied = quorum::CopyBackup(files, BackupOfPartition(options.lost_from, lost), earlier->partitions[i],
                                              BackupOfPartition(directory, lost));
@@ -195,6 +216,51 @@ int16_t ReplicasOutsideMoves(AdminClient& admin, const TopicDescription& topic) 
   size_t fewest = INT16_MAX;
   for (const PartitionDescription& partition : topic.partitions) fewest = std::min(fewest, partition.replicas.size());
   return static_cast<int16_t>(fewest);
+}
+
+// `directory` exists. The result has only `info` and `mark`.
+absl::StatusOr<BackupIndex> CopyTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
+                                      const TopicBackupOptions& options, BackupPause& messages,
+                                      const std::vector<std::string>& companion_marks) {
+  FileSystem* const files = options.files == nullptr ? PosixFileSystem() : options.files;
+  const int64_t created_ms = absl::ToUnixMillis(SystemClock()->WallNow());
+  absl::StatusOr<TopicDescription> described = DescribeRaftTopic(admin, topic);
+  absl::Status status = described.status();
+  if (status.ok()) status = CopyLostPartitions(admin, *described, options, files, directory, messages);
+  if (!status.ok()) return status;
+  TopicBackupInfo info{topic, static_cast<int32_t>(described->partitions.size()),
+                       ReplicasOutsideMoves(admin, *described), 0, absl::FromUnixMillis(created_ms)};
+  std::set<int32_t> missing;
+  for (int32_t i = 0; i < info.partitions; ++i) {
+    if (std::ranges::count(options.lost, i) == 0) missing.insert(i);
+  }
+  absl::Status cause;
+  status = DownloadPartitions(admin, *described, files, directory, messages, &missing, &cause);
+  if (!status.ok()) return status;
+  // An earlier release would restore the topic without its companions.
+  const int plain_version = missing.empty() ? 1 : 2;
+  std::string lines =
+      absl::StrCat("version=", companion_marks.empty() ? plain_version : 3, "\ntopic=", topic,
+                   "\npartitions=", info.partitions, "\nreplicas=", info.replicas, "\ncreated.ms=", created_ms, "\n");
+  for (int32_t i = 0; i < info.partitions; ++i) {
+    if (missing.contains(i)) {
+      absl::StrAppend(&lines, "missing.", i, "=true\n");
+      continue;
+    }
+    const absl::StatusOr<BackupInfo> backup = VerifyBackup(BackupOfPartition(directory, i), files);
+    if (!backup.ok()) return client::WithContext(absl::StrCat(topic, "-", i), backup.status());
+    if (status = messages.RenewIfDue(); !status.ok()) return status;
+    info.bytes += backup->bytes;
+    if (backup->is_confirmed) ++info.confirmed_partitions;
+    absl::StrAppend(&lines, "digest.", i, "=", backup->digest, "\n");
+  }
+  for (size_t i = 0; i < companion_marks.size(); ++i)
+    absl::StrAppend(&lines, "companion.", i, "=", companion_marks[i], "\n");
+  status = messages.Renew();
+  if (status.ok()) status = storage::ReplaceFile(files, directory, kBackupIndexName, quorum::SealedManifest(lines));
+  if (!status.ok()) return status;
+  if (missing.empty()) return BackupIndex{info, {}, MarkOfIndex(created_ms, lines)};
+  return TopicBackupError(ReasonOf(cause), cause.message(), ". So ", DescribePartialBackup(directory, missing));
 }
 
 // ---- Restoring ----
@@ -294,46 +360,78 @@ absl::Status AwaitRestored(AdminClient& admin, const TopicDescription& created, 
   }
 }
 
+absl::StatusOr<TopicBackupInfo> RestoreOne(AdminClient& admin, const std::string& topic, const std::string& directory,
+                                           const BackupIndex& index, const TopicRestoreOptions& options) {
+  FileSystem* const files = options.files == nullptr ? PosixFileSystem() : options.files;
+  const absl::StatusOr<TopicDescription> created =
+      CreateOrResume(admin, topic, index, options.replicas == 0 ? index.info.replicas : options.replicas);
+  if (!created.ok()) return created.status();
+  absl::Status status;
+  for (const PartitionDescription& partition : created->partitions) {
+    for (const NodeId founder : partition.replicas) {
+      if (!status.ok() || partition.leader_epoch > 0 || index.missing.contains(partition.partition)) break;
+      status = UploadTo(admin, founder, DeskRequest(wire::kUploadBackup, created->topic_id, partition.partition), files,
+                        BackupOfPartition(directory, partition.partition));
+    }
+  }
+  if (status.ok() && !index.missing.empty()) status = BeginEmpty(admin, *created, index.missing);
+  if (status.ok()) status = AwaitRestored(admin, *created, options.timeout);
+  if (status.ok()) return index.info;
+  if (ReasonOf(status) == Reason::kHalted) {
+    return MakeError(
+        Reason::kHalted, Outcome::kUnknown,
+        absl::StrCat(status.message(),
+                     ". The replicas keep trying: mend the cause, or delete the topic and restore another backup"));
+  }
+  return MakeError(
+      ReasonOf(status), Outcome::kUnknown,
+      absl::StrCat(status.message(),
+                   ". Repeat the restore once all of the topic's instances run. If one has lost its disk or is gone, "
+                   "delete the topic first, and pass a --replication-factor that the running instances can hold"));
+}
+
+// A restored topic would exchange messages with the one that is to be replaced, so all must be gone before the first.
+absl::Status CheckNameIsFree(AdminClient& admin, const std::string& name, const std::string& mark) {
+  absl::StatusOr<TopicDescription> topic = DescribeRaftTopic(admin, name);
+  if (!topic.ok() || topic->configs[std::string(kRaftRestoreKey)] == mark) return absl::OkStatus();
+  return TopicBackupError(Reason::kRefused, "the topic ", name,
+                          " exists. The backup has several topics that send to each other: delete them all first with "
+                          "quorate topics --delete, or restore one with --alone");
+}
+
+bool IsRestored(AdminClient& admin, const BackupIndex& index) {
+  const absl::StatusOr<TopicDescription> topic = DescribeRaftTopic(admin, index.info.topic);
+  return topic.ok() && std::ranges::count(topic->partitions, 0, &PartitionDescription::leader_epoch) == 0;
+}
+
 }  // namespace
 }  // namespace raft_topics
 
 absl::StatusOr<TopicBackupInfo> BackUpTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
                                             const TopicBackupOptions& options) {
   FileSystem* const files = options.files == nullptr ? PosixFileSystem() : options.files;
-  const int64_t created_ms = absl::ToUnixMillis(SystemClock()->WallNow());
-  absl::StatusOr<TopicDescription> described = raft_topics::DescribeRaftTopic(admin, topic);
-  absl::Status status = described.status();
+  absl::Status status = raft_topics::DescribeRaftTopic(admin, topic).status();
   if (status.ok()) status = raft_topics::MakeBackupDirectory(files, directory);
-  if (status.ok()) status = raft_topics::CopyLostPartitions(admin, *described, options, files, directory);
   if (!status.ok()) return status;
-  TopicBackupInfo info{topic, static_cast<int32_t>(described->partitions.size()),
-                       raft_topics::ReplicasOutsideMoves(admin, *described), 0, absl::FromUnixMillis(created_ms)};
-  std::set<int32_t> missing;
-  for (int32_t i = 0; i < info.partitions; ++i) {
-    if (std::ranges::count(options.lost, i) == 0) missing.insert(i);
+  // Lost partitions come from another time, so no pause could make the topics agree.
+  absl::StatusOr<raft_topics::ConnectedTopics> connected = raft_topics::ConnectedTopics();
+  if (!options.alone && options.lost.empty()) connected = raft_topics::FindConnectedTopics(admin, topic);
+  if (!connected.ok()) return connected.status();
+  raft_topics::BackupPause messages(admin, std::move(connected->senders),
+                                    [] { absl::SleepFor(raft_topics::kDownloadBackoff); });
+  if (status = messages.Begin(); !status.ok()) return status;
+  std::vector<std::string> marks;
+  for (const std::string& companion : connected->companions) {
+    const std::string folder = raft_topics::BackupOfCompanion(directory, marks.size());
+    if (status = raft_topics::MakeBackupDirectory(files, folder); !status.ok()) return status;
+    const auto copied = raft_topics::CopyTopic(admin, companion, folder, {.files = files}, messages, {});
+    if (!copied.ok()) return copied.status();
+    marks.push_back(copied->mark);
   }
-  absl::Status cause;
-  status = raft_topics::DownloadPartitions(admin, *described, files, directory, &missing, &cause);
-  if (!status.ok()) return status;
-  std::string lines =
-      absl::StrCat("version=", missing.empty() ? 1 : 2, "\ntopic=", topic, "\npartitions=", info.partitions,
-                   "\nreplicas=", info.replicas, "\ncreated.ms=", created_ms, "\n");
-  for (int32_t i = 0; i < info.partitions; ++i) {
-    if (missing.contains(i)) {
-      absl::StrAppend(&lines, "missing.", i, "=true\n");
-      continue;
-    }
-    const absl::StatusOr<BackupInfo> backup = VerifyBackup(raft_topics::BackupOfPartition(directory, i), files);
-    if (!backup.ok()) return client::WithContext(absl::StrCat(topic, "-", i), backup.status());
-    info.bytes += backup->bytes;
-    if (backup->is_confirmed) ++info.confirmed_partitions;
-    absl::StrAppend(&lines, "digest.", i, "=", backup->digest, "\n");
-  }
-  status = storage::ReplaceFile(files, directory, raft_topics::kBackupIndexName, quorum::SealedManifest(lines));
-  if (!status.ok()) return status;
-  if (missing.empty()) return info;
-  return raft_topics::TopicBackupError(ReasonOf(cause), cause.message(), ". So ",
-                                       raft_topics::DescribePartialBackup(directory, missing));
+  auto copied = raft_topics::CopyTopic(admin, topic, directory, options, messages, marks);
+  if (!copied.ok()) return copied.status();
+  copied->info.companions = std::move(connected->companions);
+  return copied->info;
 }
 
 absl::StatusOr<TopicBackupInfo> VerifyTopicBackup(const std::string& directory, FileSystem* files) {
@@ -352,32 +450,21 @@ absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::stri
   if (!index->missing.empty() && !options.partial)
     return raft_topics::TopicBackupError(Reason::kRefused,
                                          raft_topics::DescribePartialBackup(directory, index->missing));
-  const absl::StatusOr<TopicDescription> created = raft_topics::CreateOrResume(
-      admin, topic, *index, options.replicas == 0 ? index->info.replicas : options.replicas);
-  if (!created.ok()) return created.status();
-  absl::Status status;
-  for (const PartitionDescription& partition : created->partitions) {
-    for (const NodeId founder : partition.replicas) {
-      if (!status.ok() || partition.leader_epoch > 0 || index->missing.contains(partition.partition)) break;
-      status = raft_topics::UploadTo(
-          admin, founder, raft_topics::DeskRequest(wire::kUploadBackup, created->topic_id, partition.partition), files,
-          raft_topics::BackupOfPartition(directory, partition.partition));
+  for (size_t i = 0; !options.alone && i < index->companions.size(); ++i) {
+    const raft_topics::BackupIndex& companion = index->companions[i];
+    for (const auto& [name, mark] : {std::pair(topic, index->mark), std::pair(companion.info.topic, companion.mark)}) {
+      if (absl::Status free = raft_topics::CheckNameIsFree(admin, name, mark); !free.ok()) return free;
     }
   }
-  if (status.ok() && !index->missing.empty()) status = raft_topics::BeginEmpty(admin, *created, index->missing);
-  if (status.ok()) status = raft_topics::AwaitRestored(admin, *created, options.timeout);
-  if (status.ok()) return index->info;
-  if (ReasonOf(status) == Reason::kHalted) {
-    return MakeError(
-        Reason::kHalted, Outcome::kUnknown,
-        absl::StrCat(status.message(),
-                     ". The replicas keep trying: mend the cause, or delete the topic and restore another backup"));
+  // The topic itself comes last, so that its existence shows a complete restore.
+  for (size_t i = 0; !options.alone && i < index->companions.size(); ++i) {
+    const raft_topics::BackupIndex& companion = index->companions[i];
+    if (raft_topics::IsRestored(admin, companion)) continue;
+    const auto restored = raft_topics::RestoreOne(admin, companion.info.topic,
+                                                  raft_topics::BackupOfCompanion(directory, i), companion, options);
+    if (!restored.ok()) return client::WithContext(companion.info.topic, restored.status());
   }
-  return MakeError(
-      ReasonOf(status), Outcome::kUnknown,
-      absl::StrCat(status.message(),
-                   ". Repeat the restore once all of the topic's instances run. If one has lost its disk or is gone, "
-                   "delete the topic first, and pass a --replication-factor that the running instances can hold"));
+  return raft_topics::RestoreOne(admin, topic, directory, *index, options);
 }
 
 }  // namespace quorate

@@ -62,7 +62,8 @@ void BackupTaker::Write(uint64_t number, HistoryId history, absl::StatusOr<Captu
                                  "a backup needs a state machine with CaptureSnapshot, or a DiskStateMachine"));
   }
   // No session outlives a restore. These records come from memory.
-  for (uint64_t i = 0; i < captured->session_records; ++i) captured->source->Next().IgnoreError();
+  for (uint64_t i = 0; i < captured->session_records - captured->message_records; ++i)
+    captured->source->Next().IgnoreError();
   std::string directory;
   {
     const MutexLock lock(mutex_);
@@ -73,7 +74,8 @@ void BackupTaker::Write(uint64_t number, HistoryId history, absl::StatusOr<Captu
   info.host_version = captured->versions.host_version;
   info.migrations = captured->versions.migrations;
   info.is_confirmed = is_confirmed;
-  Continue(number, std::make_unique<BackupWriter>(files_, clock_, directory, info, std::move(captured->source)));
+  Continue(number, std::make_unique<BackupWriter>(files_, clock_, directory, info, std::move(captured->source),
+                                                  captured->message_records));
 }
 
 // On the log's disk, a backup gives way when a checkpoint does, and so before proposals do (M-101).

@@ -67,6 +67,7 @@ absl::Status Applier::Apply(absl::Span<const CommittedChunk> chunks) {
     if (status.ok()) status = AddChunk(chunk);
   }
   if (status.ok()) status = Flush();
+  if (status.ok() && messages_ != nullptr) messages_->SetLevel(level_);
   if (status.ok()) return status;
   // These are committed, and the other members apply them. A proposal that is complete already ignores the error.
   for (const CommittedChunk& chunk : chunks) {
@@ -155,6 +156,12 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
       if (waiting != nullptr) skipped_.emplace(proposal.offset, Skipped{ProposalId(), std::move(opened)});
       continue;
     }
+    if (IsMessageProposal(proposal.id) && messages_ != nullptr && level_ >= kMessagesLevel) {
+      if (waiting == nullptr) continue;  // the database's note has its effects
+      std::string* const result = waiting->results.data() + (proposal.offset - batch.base_offset());
+      if (absl::Status added = AddMessages(proposal, batch.epoch(), result); !added.ok()) return added;
+      continue;
+    }
     if (proposal.id.has_value()) {
       if (waiting != nullptr && proposal.id->session == kDigestMarkSession) marks_.push_back(proposal.id->sequence);
       std::optional<uint32_t> checksum;
@@ -176,6 +183,35 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
   return absl::OkStatus();
 }
 
+absl::Status Applier::AddMessages(const LoggedProposal& proposal, Epoch epoch, std::string* result) {
+  const auto incoming = messages_->Add(proposal.offset, proposal.records, result);
+  if (!incoming.ok()) return incoming.status();
+  for (const auto& [index, sender] : *incoming) {
+    AddRecords(proposal.offset + static_cast<int64_t>(index), epoch, {proposal.records[index]}, nullptr);
+    records_.back().sender = sender;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> Applier::SettleMessages() {
+  absl::StatusOr<bool> has_changed = messages_ == nullptr ? false : messages_->Settle(records_);
+  for (const CommittedRecord& record : records_) {
+    if (record.sent->empty()) continue;
+    if (absl::Status alone = messages_ == nullptr ? CheckSendsNothing(record) : absl::OkStatus(); !alone.ok())
+      return alone;
+    record.sent->clear();
+  }
+  if (has_changed.value_or(false) && parts_.database != nullptr) parts_.database->SetMessages(messages_->Encode());
+  return has_changed;
+}
+
+absl::Status Applier::LoadMessages(absl::string_view bytes) {
+  if (messages_ != nullptr) return messages_->Load(bytes);
+  if (bytes.empty()) return absl::OkStatus();
+  return MakeError(Reason::kInvalidArgument, Outcome::kUnknown,
+                   "the state has sent or received messages, so only a partition of sharded state can run it");
+}
+
 absl::Time Applier::TimeOf(int64_t stamp_ms) const {
   return level_ >= kRecordTimeLevel && stamp_ms > 0 ? absl::FromUnixMillis(stamp_ms) : absl::InfinitePast();
 }
@@ -191,7 +227,11 @@ void Applier::AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string
 absl::Status Applier::Flush() {
   if (batches_.empty()) return trial_.Undo();
   if (refusals_.size() < records_.size()) refusals_.resize(records_.size());
-  for (size_t i = 0; i < records_.size(); ++i) records_[i].refusal = &refusals_[i];
+  sent_.resize(refusals_.size());
+  for (size_t i = 0; i < records_.size(); ++i) {
+    records_[i].refusal = &refusals_[i];
+    records_[i].sent = &sent_[i];
+  }
   const absl::StatusOr<bool> has_run = trial_.Settle(records_);
   if (!has_run.ok()) return has_run.status();
   for (absl::Span<const CommittedRecord> left = records_; !*has_run && !left.empty();) {
@@ -200,14 +240,17 @@ absl::Status Applier::Flush() {
     left.remove_prefix(some.size());
     if (!left.empty()) parts_.owner->BetweenCalls(left.front().offset, /*is_inside_batch=*/true);
   }
+  const absl::StatusOr<bool> has_message_news = SettleMessages();
+  if (!has_message_news.ok()) return has_message_news.status();
   if (absl::Status noted = records_.empty() ? absl::OkStatus() : NoteEffects(); !noted.ok()) return noted;
   for (const Admitted& proposal : admitted_) {
     sessions_.KeepResults(proposal.id, {proposal.results.begin(), proposal.results.end()});
   }
   applied_ = added_;
   append_time_ms_ = added_time_ms_;
-  if (parts_.database != nullptr && (!records_.empty() || parts_.database->has_old_history())) {
-    if (absl::Status committed = Commit(!records_.empty()); !committed.ok()) return committed;
+  const bool has_changed = !records_.empty() || *has_message_news;
+  if (parts_.database != nullptr && (has_changed || parts_.database->has_old_history())) {
+    if (absl::Status committed = Commit(has_changed); !committed.ok()) return committed;
   }
   // Repetitions copy their results before Complete moves them away.
   for (auto& [offset, skipped] : skipped_) skipped.response = AnswerRepetition(skipped);
@@ -282,7 +325,8 @@ void Applier::Complete(WaitingBatch& batch) {
 TrialVerdict Applier::Try(const TrialOrder& order) {
   if (absl::Status stopped = parts_.owner->WhyNotApplied(); !stopped.ok()) return {.failure = std::move(stopped)};
   const Instant began = parts_.clock->Now();
-  absl::StatusOr<TrialVerdict> verdict = trial_.Run(order, TimeOf(std::max(added_time_ms_, order.stamp_ms)), sessions_);
+  absl::StatusOr<TrialVerdict> verdict =
+      trial_.Run(order, TimeOf(std::max(added_time_ms_, order.stamp_ms)), sessions_, messages_.get());
   parts_.owner->Worked(began, parts_.clock->Now());
   if (verdict.ok()) return *std::move(verdict);
   parts_.owner->Fail(verdict.status());
@@ -297,7 +341,8 @@ void Applier::UndoTrial() {
 
 // ---- Versions ----
 
-void Applier::ResumeAt(LogPosition stored, VersionsReport versions) {
+void Applier::ResumeAt(LogPosition stored, VersionsReport versions, absl::string_view messages) {
+  if (absl::Status loaded = LoadMessages(messages); !loaded.ok()) parts_.owner->Fail(loaded);
   stored_ = stored;
   versions_ = std::move(versions.versions);
   is_new_ = versions.is_new;
@@ -413,7 +458,13 @@ absl::Status Applier::Migrate(const VersionRecord& record, Offset offset) {
 
 CapturedState Applier::WithSessions(SnapshotKind kind, std::unique_ptr<SnapshotSource> source) const {
   std::vector<std::string> sessions = sessions_.Encode(EncodeVersions(versions_));
+  // M-251. The other kinds stand for a database, whose note has the messages.
+  std::vector<std::string> messages;
+  if (kind == SnapshotKind::kWhole && messages_ != nullptr)
+    messages = SessionTable::EncodeMessages(messages_->Encode());
+  std::ranges::move(messages, std::back_inserter(sessions));
   CapturedState captured{applied_, append_time_ms_, nullptr, sessions.size(), kind};
+  captured.message_records = messages.size();
   captured.versions = versions_;
   captured.source =
       std::make_unique<KnownSource>(parts_.host, parts_.abandoned, std::move(sessions), std::move(source));
@@ -489,12 +540,15 @@ void Applier::CaptureForPeer(CaptureDone done) {
 
 absl::Status Applier::Load(const SnapshotToLoad& snapshot) {
   std::string encoded;
-  absl::Status status = sessions_.Load(*snapshot.records, snapshot.records->head().session_records, &encoded);
+  std::string messages;
+  absl::Status status =
+      sessions_.Load(*snapshot.records, snapshot.records->head().session_records, &encoded, &messages);
   const absl::StatusOr<StateVersions> versions = status.ok() ? DecodeVersions(encoded) : status;
   if (!versions.ok()) return versions.status();
   versions_ = *versions;
   status = parts_.program->CheckRuns(versions_, "the snapshot");  // M-240
-  if (status.ok()) status = parts_.database == nullptr ? LoadWhole(snapshot) : LoadDatabase(snapshot);
+  if (status.ok()) status = parts_.database == nullptr ? LoadWhole(snapshot) : LoadDatabase(snapshot, messages);
+  if (status.ok()) status = LoadMessages(parts_.database == nullptr ? messages : parts_.database->stored_messages());
   if (!status.ok()) return status;
   if (parts_.database != nullptr) {
     // The database may be ahead of the snapshot.
@@ -506,6 +560,7 @@ absl::Status Applier::Load(const SnapshotToLoad& snapshot) {
   applied_ = snapshot.position;
   append_time_ms_ = added_time_ms_ = snapshot.append_time_ms;
   level_ = raft::VoterSet(snapshot.records->head().voters).notes().level;
+  if (messages_ != nullptr) messages_->SetLevel(level_);
   return absl::OkStatus();
 }
 
@@ -520,7 +575,7 @@ absl::Status Applier::LoadWhole(const SnapshotToLoad& snapshot) {
       });
 }
 
-absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot) {
+absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot, const std::string& messages) {
   Database& database = *parts_.database;
   const SnapshotHead& head = snapshot.records->head();
   absl::Status status = database.CheckFits(head.position.end, head.position, snapshot.append_time_ms);
@@ -538,6 +593,7 @@ absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot) {
     return database.Install(*snapshot.records, head.position, [this] { parts_.owner->Progressed(); });
   }
   database.SetVersions(versions_, /*is_new=*/false);
+  database.SetMessages(messages);
   status = LoadWhole(snapshot);
   return status.ok() ? database.Commit(head.position, snapshot.append_time_ms, /*has_records=*/true, sessions_)
                      : status;

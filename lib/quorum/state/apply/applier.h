@@ -26,6 +26,7 @@
 #include "quorum/state/commit_sink.h"
 #include "quorum/state/database/database.h"
 #include "quorum/state/database/note_budget.h"
+#include "quorum/state/message_state.h"
 #include "quorum/state/session_table.h"
 #include "quorum/state/state_versions.h"
 
@@ -67,6 +68,11 @@ class Applier {
 
   explicit Applier(const Parts& parts) : parts_(parts) {}
 
+  // Before the start. Without it, the state machine can neither send nor receive.
+  void AttachMessages(std::shared_ptr<MessageState> messages) { messages_ = std::move(messages); }
+  // Whether a record may be written that no message brings.
+  [[nodiscard]] bool TakesWrites() const { return messages_ == nullptr || messages_->CheckTakesWrites().ok(); }
+
   // Completes the chunks' proposals, also after an error.
   absl::Status Apply(absl::Span<const CommittedChunk> chunks);
   // See CommitSink::Try. An error of the database halts the node.
@@ -85,7 +91,7 @@ class Applier {
   [[nodiscard]] bool marks_snapshots() const { return sessions_.is_marked(); }
   void MarkSnapshots(bool differs) { sessions_.set_marked(differs); }
 
-  void ResumeAt(LogPosition stored, VersionsReport versions);
+  void ResumeAt(LogPosition stored, VersionsReport versions, absl::string_view messages);
   // For a state that was loaded from a backup.
   void SetHostVersion(int32_t version) { versions_.host_version = version; }
   [[nodiscard]] const StateVersions& versions() const { return versions_; }
@@ -129,6 +135,9 @@ class Applier {
   [[nodiscard]] absl::Time AddedTime() const { return TimeOf(added_time_ms_); }
   absl::Status Pass(const Batch& batch);
   absl::Status AddSessionBatch(const Batch& batch, WaitingBatch* waiting);
+  absl::Status AddMessages(const LoggedProposal& proposal, Epoch epoch, std::string* result);
+  absl::StatusOr<bool> SettleMessages();
+  absl::Status LoadMessages(absl::string_view bytes);
   void AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results);
   absl::Status Flush();
   absl::Status CallApply(absl::Span<const CommittedRecord> records);
@@ -138,10 +147,11 @@ class Applier {
   absl::StatusOr<CapturedState> CaptureWhole();
   CapturedState WithSessions(SnapshotKind kind, std::unique_ptr<SnapshotSource> source) const;
   absl::Status LoadWhole(const SnapshotToLoad& snapshot);
-  absl::Status LoadDatabase(const SnapshotToLoad& snapshot);
+  absl::Status LoadDatabase(const SnapshotToLoad& snapshot, const std::string& messages);
 
   const Parts parts_;
   SessionTable sessions_;
+  std::shared_ptr<MessageState> messages_;
   StateVersions versions_;  // as of position()
   bool is_new_ = true;      // see VersionsReport
   LogPosition applied_;
@@ -154,7 +164,8 @@ class Applier {
   // The batches that wait for the next Flush.
   std::vector<WaitingBatch> batches_;
   std::vector<CommittedRecord> records_;
-  std::vector<absl::Status> refusals_;  // at least one for each of those; all are OK between two flushes
+  std::vector<absl::Status> refusals_;          // at least one for each of those; all are OK between two flushes
+  std::vector<std::vector<SentMessage>> sent_;  // likewise, and empty
   std::vector<Admitted> admitted_;
   std::map<Offset, Skipped> skipped_;
   LogPosition added_;

@@ -37,7 +37,8 @@ class SessionsAhead {
 
 }  // namespace
 
-absl::StatusOr<TrialVerdict> TrialRunner::Run(const TrialOrder& order, absl::Time time, const SessionTable& sessions) {
+absl::StatusOr<TrialVerdict> TrialRunner::Run(const TrialOrder& order, absl::Time time, const SessionTable& sessions,
+                                              const MessageState* messages) {
   if (absl::Status undone = Undo(); !undone.ok()) return undone;
   epoch_ = order.begin.epoch;
   time_ = time;
@@ -47,8 +48,14 @@ absl::StatusOr<TrialVerdict> TrialRunner::Run(const TrialOrder& order, absl::Tim
   Offset offset = order.begin.end;
   for (const TrialOrder::Entry& proposal : order.proposals) {
     if (verdict.passed > 0 && (order.is_cancelled || clock_->Now() >= slice_end)) break;
-    if (!proposal.records.empty() && (!proposal.id.has_value() || ahead.Admit(*proposal.id, sessions))) {
-      absl::StatusOr<TrialResult> result = RunProposal(order, proposal, offset);
+    std::vector<MessageState::Incoming> applied;
+    if (IsMessageProposal(proposal.id) && messages != nullptr) {
+      applied = messages->Preview(proposal.records);
+    } else if (!proposal.records.empty() && (!proposal.id.has_value() || ahead.Admit(*proposal.id, sessions))) {
+      for (size_t i = 0; i < proposal.records.size(); ++i) applied.push_back({i});
+    }
+    if (!applied.empty()) {
+      absl::StatusOr<TrialResult> result = RunProposal(order, proposal, offset, applied);
       if (!result.ok()) return result.status();
       if (!result->failure.ok()) {
         if (absl::Status undone = Undo(); !undone.ok()) return undone;
@@ -67,14 +74,14 @@ absl::StatusOr<TrialVerdict> TrialRunner::Run(const TrialOrder& order, absl::Tim
 }
 
 absl::StatusOr<TrialResult> TrialRunner::RunProposal(const TrialOrder& order, const TrialOrder::Entry& proposal,
-                                                     Offset offset) {
+                                                     Offset offset, absl::Span<const MessageState::Incoming> applied) {
   const auto is_overdue = [&] { return order.is_cancelled || clock_->Now() >= proposal.stop_at; };
   const TrialLimits limits{is_overdue, proposal.bytes_max};
   absl::StatusOr<TrialResult> result;
-  for (const std::string& data : proposal.records) {
-    result = RunRecord(tried_.emplace_back(Tried{offset, data}), limits, proposal.stop_at);
+  for (const auto& [index, sender] : applied) {
+    tried_.push_back({offset + static_cast<int64_t>(index), proposal.records[index], std::string(sender)});
+    result = RunRecord(tried_.back(), limits, proposal.stop_at);
     if (!result.ok() || !result->has_run || !result->failure.ok()) break;
-    ++offset;
   }
   return result;
 }
@@ -86,7 +93,8 @@ absl::StatusOr<TrialResult> TrialRunner::RunRecord(Tried& record, const TrialLim
   if (stopped_.has_value() && 2 * (stop_at - began) < stopped_->had && stopped_->data == record.data)
     return TrialResult{true, stopped_->failure};
   is_open_ = true;
-  const CommittedRecord committed{record.offset, epoch_, record.data, &record.result, time_, &record.refusal};
+  const CommittedRecord committed{record.offset, epoch_,          record.data,   &record.result,
+                                  time_,         &record.refusal, record.sender, &record.sent};
   absl::StatusOr<TrialResult> result = database_->Try({&committed, 1}, limits);
   if (!result.ok() || result->failure.ok()) return result;
   if (const Instant now = clock_->Now(); now >= stop_at) stopped_ = {record.data, now - began, now, result->failure};
@@ -95,7 +103,8 @@ absl::StatusOr<TrialResult> TrialRunner::RunRecord(Tried& record, const TrialLim
 
 bool TrialRunner::HasRun(absl::Span<const CommittedRecord> records) const {
   return std::ranges::equal(records, tried_, [this](const CommittedRecord& record, const Tried& tried) {
-    return record.offset == tried.offset && record.epoch == epoch_ && record.time == time_ && record.data == tried.data;
+    return record.offset == tried.offset && record.epoch == epoch_ && record.time == time_ &&
+           record.data == tried.data && record.sender == tried.sender;
   });
 }
 
@@ -108,6 +117,7 @@ absl::StatusOr<bool> TrialRunner::Settle(absl::Span<const CommittedRecord> commi
   for (size_t i = 0; i < committed.size(); ++i) {
     if (committed[i].result != nullptr) *committed[i].result = std::move(tried_[i].result);
     *committed[i].refusal = std::move(tried_[i].refusal);
+    *committed[i].sent = std::move(tried_[i].sent);
   }
   tried_.clear();
   is_open_ = false;

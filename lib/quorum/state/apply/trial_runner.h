@@ -17,6 +17,7 @@
 #include "absl/types/span.h"
 #include "quorate/state_machine.h"
 #include "quorum/state/database/database.h"
+#include "quorum/state/message_state.h"
 #include "quorum/state/session_table.h"
 #include "quorum/state/trial_order.h"
 
@@ -27,8 +28,9 @@ class TrialRunner {
   // `database` may be null, if Run is never called.
   TrialRunner(Database* database, Clock* clock) : database_(database), clock_(clock) {}
 
-  // `time` is the one that the records will have. An error halts the node.
-  absl::StatusOr<TrialVerdict> Run(const TrialOrder& order, absl::Time time, const SessionTable& sessions);
+  // `time` is the one that the records will have. `messages` may be null. An error halts the node.
+  absl::StatusOr<TrialVerdict> Run(const TrialOrder& order, absl::Time time, const SessionTable& sessions,
+                                   const MessageState* messages);
   // Whether the database has changes that no committed record has made.
   [[nodiscard]] bool is_open() const { return is_open_; }
   // Ends the trial. True: it has run these records, which now have their results, and need only the Commit.
@@ -39,8 +41,10 @@ class TrialRunner {
   struct Tried {
     Offset offset = {};
     std::string data = {};
+    std::string sender = {};
     std::string result = {};
     absl::Status refusal = {};
+    std::vector<SentMessage> sent = {};
   };
 
   // The last record that has used up its time.
@@ -51,7 +55,8 @@ class TrialRunner {
     absl::Status failure = {};
   };
 
-  absl::StatusOr<TrialResult> RunProposal(const TrialOrder& order, const TrialOrder::Entry& proposal, Offset offset);
+  absl::StatusOr<TrialResult> RunProposal(const TrialOrder& order, const TrialOrder::Entry& proposal, Offset offset,
+                                          absl::Span<const MessageState::Incoming> applied);
   absl::StatusOr<TrialResult> RunRecord(Tried& record, const TrialLimits& limits, Instant stop_at);
   [[nodiscard]] bool HasRun(absl::Span<const CommittedRecord> records) const;
 

@@ -200,6 +200,7 @@ absl::StatusOr<DatabaseNote> Database::SyncedNote() {
 absl::Status Database::PrecedeLog(Epoch old_epoch, HistoryId backup) {
   DatabaseNote note{cluster_, backup, {old_epoch, Offset(0)}, /*has_records=*/true, /*precedes_log=*/true};
   note.versions = note_.versions;
+  note.messages = note_.messages;
   note.is_unwritten = true;
   const absl::Status stored = Store(note, NoteEncoder(note).Finish());
   return stored.ok() ? Sync() : stored;
@@ -217,7 +218,9 @@ absl::StatusOr<StartingState> Database::ResumeFromBackup(const BackupInfo& backu
     status = Install(
         records, backup.position, [] {}, backup.cluster_id);
   } else if (is_empty) {
-    status = Call("LoadSnapshot", [&] { return machine_->LoadSnapshot(records, {}); });
+    note_.messages.clear();
+    status = SessionTable().Load(records, records.head().session_records, /*versions=*/nullptr, &note_.messages);
+    if (status.ok()) status = Call("LoadSnapshot", [&] { return machine_->LoadSnapshot(records, {}); });
     status.Update(records.status());
     note_.versions.host_version = backup.host_version;
   }
@@ -316,7 +319,7 @@ absl::Status Database::Store(const DatabaseNote& note, std::string bytes) {
   absl::Status stored = Call("Commit", [&] { return machine_->Commit(bytes); });
   if (!stored.ok()) return stored;
   note_ = note;
-  note_bytes_ = bytes.size();
+  note_bytes_ = bytes.size() - note.messages.size();
   has_foreign_data_ = false;
   results_.clear();
   return absl::OkStatus();
@@ -328,6 +331,7 @@ absl::Status Database::Commit(LogPosition position, int64_t append_time_ms, bool
                     note_.precedes_log, append_time_ms, has_sole_voter_, marks_};
   note.versions = versions_;
   note.is_unwritten = note.has_records && is_new_;
+  note.messages = std::exchange(new_messages_, std::nullopt).value_or(note_.messages);
   if (note == note_ && !has_records) return absl::OkStatus();
   NoteEncoder encoder(note);
   sessions.ForEachResult(results_begin_,

@@ -68,6 +68,8 @@ class Database {
   [[nodiscard]] VersionsReport stored_versions() const {
     return {note_.versions, !note_.has_records || note_.is_unwritten};
   }
+  void SetMessages(std::string messages) { new_messages_ = std::move(messages); }  // likewise
+  [[nodiscard]] const std::string& stored_messages() const { return note_.messages; }
   // A durable snapshot has the sessions' results below `end`.
   void NoteSnapshot(Offset end);
   // Notes omit the results below this offset. It is the older snapshot's end, because a start goes back to that one if
@@ -75,6 +77,7 @@ class Database {
   [[nodiscard]] Offset results_begin() const { return results_begin_; }
   // Whether the note lacks a new history, although no record may have been applied since.
   [[nodiscard]] bool has_old_history() const { return note_.has_records && note_.history != history_; }
+  // Without the messages, which no snapshot takes over.
   [[nodiscard]] size_t note_bytes() const { return note_bytes_; }
 
   // Does nothing if the note would stay the same. `has_records`: the state machine got records since the last commit.
@@ -141,6 +144,7 @@ class Database {
   StateMarks marks_;
   StateVersions versions_;
   bool is_new_ = true;
+  std::optional<std::string> new_messages_;
   Offset newest_snapshot_end_;
   Offset results_begin_;
   bool makes_checkpoint_ = false;

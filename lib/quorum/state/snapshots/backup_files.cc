@@ -161,8 +161,13 @@ absl::Status WriteBackupPart(FileSystem* files, const std::string& directory, ui
 }
 
 BackupWriter::BackupWriter(FileSystem* files, Clock* clock, std::string directory, const BackupInfo& info,
-                           std::unique_ptr<SnapshotSource> source)
-    : files_(files), clock_(clock), directory_(std::move(directory)), info_(info), source_(std::move(source)) {
+                           std::unique_ptr<SnapshotSource> source, uint64_t message_records)
+    : files_(files),
+      clock_(clock),
+      directory_(std::move(directory)),
+      info_(info),
+      source_(std::move(source)),
+      message_records_(message_records) {
   info_.created = absl::FromUnixMillis(absl::ToUnixMillis(info.created));
 }
 
@@ -187,8 +192,11 @@ absl::Status BackupWriter::Begin() {
   }
   auto file = BackupStateFile::Open(files_, directory_, OpenMode::kCreate);
   if (!file.ok()) return file.status();
-  const SnapshotHead head{
-      info_.position, 0, {kNoOffset, {}, {}}, 0, info_.is_database ? SnapshotKind::kCheckpoint : SnapshotKind::kWhole};
+  const SnapshotHead head{info_.position,
+                          0,
+                          {kNoOffset, {}, {}},
+                          message_records_,
+                          info_.is_database ? SnapshotKind::kCheckpoint : SnapshotKind::kWhole};
   out_ = std::make_unique<SnapshotFileWriter>(*std::move(file), head, info_.cluster_id);
   return absl::OkStatus();
 }

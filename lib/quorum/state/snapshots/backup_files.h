@@ -19,9 +19,9 @@ namespace quorate::quorum {
 
 class BackupWriter {
  public:
-  // The writer fills in the size and the digest of `info`.
+  // The writer fills in the size and the digest of `info`. The source begins with `message_records` of a MessageState.
   BackupWriter(FileSystem* files, Clock* clock, std::string directory, const BackupInfo& info,
-               std::unique_ptr<SnapshotSource> source);
+               std::unique_ptr<SnapshotSource> source, uint64_t message_records = 0);
   ~BackupWriter();  // removes the state of a backup that isn't complete
 
   // Writes or verifies about a megabyte, or less if the source is slow. Returns true once the backup is complete. No
@@ -40,6 +40,7 @@ class BackupWriter {
   const std::string directory_;
   BackupInfo info_;
   std::unique_ptr<SnapshotSource> source_;
+  const uint64_t message_records_;
   std::unique_ptr<SnapshotFileWriter> out_;
   std::unique_ptr<SnapshotFileReader> in_;
   bool is_complete_ = false;

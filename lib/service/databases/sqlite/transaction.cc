@@ -73,11 +73,13 @@ absl::Status SharedTransaction::ApplyToVerdict(const CommittedRecord& record, Re
     const absl::StatusOr<Ending> ending = ApplyWhole(record, rules, &attempt);
     if (!ending.ok()) return ending.status();
     if (*ending == Ending::kApplied) {
-      kept_.push_back({record.offset, record.epoch, record.time, std::string(record.data), attempt});
+      kept_.push_back(
+          {record.offset, record.epoch, record.time, std::string(record.data), std::string(record.sender), attempt});
     }
     absl::Status status = IsInTransaction(db_) ? absl::OkStatus() : Repeat(record, rules);
     if (!status.ok() || *ending != Ending::kOpen) return status;
     if (record.result != nullptr) record.result->clear();
+    if (record.sent != nullptr) record.sent->clear();
   }
 }
 
@@ -194,8 +196,9 @@ absl::Status SharedTransaction::Repeat(const CommittedRecord& culprit, RecordRul
   for (const KeptRecord& kept : kept_) {
     Attempt attempt = kept.attempt;
     attempt.steps = Attempt::Steps::kKnownToFit;
+    // Its first run has sent its messages.
     const absl::StatusOr<Ending> ending =
-        ApplyWhole({kept.offset, kept.epoch, kept.data, nullptr, kept.time}, rules, &attempt);
+        ApplyWhole({kept.offset, kept.epoch, kept.data, nullptr, kept.time, nullptr, kept.sender}, rules, &attempt);
     if (!ending.ok()) return ending.status();
     if (*ending == Ending::kApplied) continue;
     return absl::InternalError(absl::StrCat("SQLite: the record at offset ", kept.offset.value(),

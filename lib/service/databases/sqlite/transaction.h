@@ -66,6 +66,7 @@ class SharedTransaction {
     Epoch epoch;
     absl::Time time;
     std::string data;
+    std::string sender;
     Attempt attempt;
   };
 
