@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs a store of 20 partitions with three replicas each. It starts three instances, kills one, adds two, and loses one
 # of those for good. In each step a client appends a letter to 100 keys, and checks that they have each letter once.
-# It also lists the keys, from all partitions.
+# It also lists the keys, from all partitions, and transfers money between 100 accounts, whose sum must stay the same.
 #
 #   examples/sharded_store/run.sh [FIRST_PORT]     the controllers listen on three ports from this one [9401]
 #
@@ -27,7 +27,13 @@ append() {
   keys=$("${program}_client" "$members" --list key- | sort -V)
   [[ $keys == "$(seq -f "key-%g" 100)" ]] || setup_fail "The list should have each key once." "$keys"
   setup_note "all 100 keys are listed, and have '$letters'"
+  for from in {1..100}; do echo "account-$from $((RANDOM % 20 + 1)) account-$((RANDOM % 100 + 1))"; done | accounts >/dev/null
+  instances_await sum_is 10000
+  setup_note "100 transfers later, the accounts have 10000 again"
 }
+
+accounts() { "${program}_client" "$members" --accounts; }
+sum_is() { [[ $(echo sum | accounts) == "$1" ]]; }
 
 # Prints "INSTANCE:REPLICAS …" for the replicas that are in sync.
 shares() {
@@ -42,6 +48,7 @@ show() {
 
 setup_say "Starting three instances"
 for id in 1 2 3; do instance_start "$id"; done
+seq -f "account-%g 100" 100 | accounts >/dev/null
 append a
 show "1:20 2:20 3:20"
 
