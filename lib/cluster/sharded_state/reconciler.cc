@@ -83,7 +83,7 @@ bool Reconciler::Look(const PartitionId& id, Round* round) {
   // A state machine that hangs hears of no change, so the port has the last word.
   const std::shared_ptr<multiraft::GroupPort> port = context_.host->FindPort(GroupOf(id));
   const bool leads = leadership.is_self && port != nullptr && port->leads();
-  if (replica != nullptr) FollowPin(id, *replica, leads);
+  if (port != nullptr) FollowPin(id, *port, leads);
   if (record == nullptr || (!leads && partition->leader != context_.self)) {
     led_.erase(id);
     return true;
@@ -160,21 +160,20 @@ std::optional<Step> Reconciler::StepFor(const MetadataImage& image, const Partit
 }
 
 // The first node of a pin leads while it is fit. The sweep repeats an offer that it couldn't take.
-void Reconciler::FollowPin(const PartitionId& id, Replica& replica, bool leads) {
+void Reconciler::FollowPin(const PartitionId& id, multiraft::GroupPort& port, bool leads) {
   const auto& pins = metadata::PlacementOf(*context_.image).pins();
-  const auto pin = leads ? pins.find(id) : pins.end();
+  const auto pin = pins.find(id);
   const NodeId first = pin == pins.end() ? kNoNode : pin->second.nodes.front();
-  replica.SetPreferred(first == context_.self);
+  port.SetPreferred(first == context_.self);
   const auto led = led_.find(id);
-  if (first == kNoNode || first == context_.self || led == led_.end()) return;
+  if (!leads || first == kNoNode || first == context_.self || led == led_.end()) return;
   const Instant now = context_.clock->Now();
   if (now - led->second.since < kElectionGrace || now < led->second.offers_lead_at) return;
   const auto is_fit_first = [first](const PeerHostStatus& peer) {
     return peer.id == first && peer.up && !peer.draining && !peer.sick && !peer.recovering;
   };
-  const std::shared_ptr<multiraft::GroupPort> port = context_.host->FindPort(GroupOf(id));
-  if (port == nullptr || std::ranges::none_of(context_.host->links().Describe(), is_fit_first)) return;
-  port->WithEngine([&](quorum::Engine& engine) {
+  if (std::ranges::none_of(context_.host->links().Describe(), is_fit_first)) return;
+  port.WithEngine([&](quorum::Engine& engine) {
     if (engine.OfferLeadership(first)) led->second.offers_lead_at = now + kAddTimeout;
   });
 }

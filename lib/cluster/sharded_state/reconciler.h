@@ -51,7 +51,7 @@ class Reconciler {
   [[nodiscard]] std::optional<GroupView> ViewOf(const PartitionId& id, const Led& led) const;
   [[nodiscard]] std::optional<Step> StepFor(const MetadataImage& image, const PartitionId& id,
                                             const GroupView& view) const;
-  void FollowPin(const PartitionId& id, Replica& replica, bool leads);
+  void FollowPin(const PartitionId& id, multiraft::GroupPort& port, bool leads);
   void Report(const std::vector<metadata::GroupReport>& reports);
   void MoveAfterBarrier(std::vector<PartitionId> ids);
   void Move(const MetadataImage& image, const PartitionId& id);

@@ -56,11 +56,6 @@ void Replica::MeasureCalls(Instant now) {
     calls_per_second_ = std::llround(static_cast<double>(calls_.exchange(0)) / absl::ToDoubleSeconds(counted_for));
 }
 
-void Replica::SetPreferred(bool is_preferred) {
-  if (priority_ == kPriorityNever || std::exchange(is_preferred_, is_preferred) == is_preferred) return;
-  Use([&](QuorumNode& node) { node.SetPriority(is_preferred ? kPriorityMax : priority_).IgnoreError(); });
-}
-
 void Replica::Close() {
   {
     const MutexLock lock(mutex_);

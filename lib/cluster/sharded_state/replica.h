@@ -24,12 +24,8 @@ namespace quorate::raft_topics {
 class Replica {
  public:
   Replica(ReplicaInfo info, ReplicaMachine machine, std::shared_ptr<const quorum::MessageState> messages,
-          std::unique_ptr<QuorumNode> node, int priority)
-      : info_(std::move(info)),
-        machine_(std::move(machine)),
-        messages_(std::move(messages)),
-        node_(std::move(node)),
-        priority_(priority) {}
+          std::unique_ptr<QuorumNode> node)
+      : info_(std::move(info)), machine_(std::move(machine)), messages_(std::move(messages)), node_(std::move(node)) {}
 
   [[nodiscard]] const ReplicaInfo& info() const { return info_; }
   // Returns false, without calling `use`, once the replica closes. `use` starts calls, and doesn't wait for them.
@@ -47,10 +43,8 @@ class Replica {
   [[nodiscard]] int64_t calls_per_second() const { return calls_per_second_; }
 
   // ---- For the plane ----
-  // Renews calls_per_second every few seconds. Only the plane's lane calls these two.
+  // Renews calls_per_second every few seconds. Only the plane's lane calls it.
   void MeasureCalls(Instant now);
-  // A preferred leader has the highest priority, so that no balancer takes the partition away.
-  void SetPreferred(bool is_preferred);
   void SetLeadership(const Leadership& leadership);
   [[nodiscard]] Leadership leadership() const;
   // Ends all pending calls, and destroys the node and the state machine. It waits for the application's code.
@@ -61,8 +55,6 @@ class Replica {
   ReplicaMachine machine_;
   const std::shared_ptr<const quorum::MessageState> messages_;
   std::unique_ptr<QuorumNode> node_;
-  const int priority_;  // the application's
-  bool is_preferred_ = false;
   std::atomic<uint64_t> calls_ = 0;  // since `counted_since_`
   std::optional<Instant> counted_since_;
   std::atomic<int64_t> calls_per_second_ = 0;

@@ -367,14 +367,12 @@ absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder, boo
   };
   const auto messages = std::make_shared<quorum::MessageState>(
       quorum::MessageState::Options{declared->second.sends_to, declared->second.send_queue_bytes, tell_if_leading});
-  const int priority = options.priority;
   absl::StatusOr<std::unique_ptr<QuorumNode>> node =
       context_.host->OpenGroup(std::move(options), dependencies, assurances,
                                [&messages](QuorumNode& created) { quorum::AttachMessageState(created, messages); });
   if (!node.ok()) return node.status();
   QuorumNode& opened = **node;
-  const auto replica =
-      std::make_shared<Replica>(std::move(info), std::move(made), messages, *std::move(node), priority);
+  const auto replica = std::make_shared<Replica>(std::move(info), std::move(made), messages, *std::move(node));
   opened.WatchLeadership([this, leads, own = replica.get()](const Leadership& leadership) {
     own->SetLeadership(leadership);
     context_.lane->Post([this, id = own->info().id] { on_change_(id); });

@@ -83,6 +83,9 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] const ClusterId& group() const { return group_; }
   [[nodiscard]] uint32_t generation() const { return generation_; }
   [[nodiscard]] bool leads() const { return leads_.load(std::memory_order_relaxed); }
+  // The balancer leaves the lead with a preferred replica, because whoever prefers it would bring the lead back.
+  [[nodiscard]] bool is_preferred() const { return is_preferred_.load(std::memory_order_relaxed); }
+  void SetPreferred(bool is_preferred) { is_preferred_.store(is_preferred, std::memory_order_relaxed); }
   [[nodiscard]] int16_t level() const { return level_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool asleep() const { return asleep_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool has_two_peers();  // so that the group may elect without this replica
@@ -170,6 +173,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   const quorum::Assurances assurances_;
   TransportIdentity identity_;  // set by Start
   std::atomic<bool> leads_{false};
+  std::atomic<bool> is_preferred_{false};
   std::atomic<int16_t> level_{kQuorumLevelMin};
   std::atomic<bool> asleep_{false};
 

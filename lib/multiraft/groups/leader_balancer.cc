@@ -33,7 +33,7 @@ void LeaderBalancer::Round(absl::Duration oldest_work) {
     const int64_t before = own;
     for (size_t left = groups.size(); left > 0 && own > goal; --left) {
       GroupPort& group = *groups[next_++ % groups.size()];
-      if (group.leads() && !ports_.moving.contains(group.group()))
+      if (group.leads() && !group.is_preferred() && !ports_.moving.contains(group.group()))
         group.WithEngine([&](quorum::Engine& engine) { own -= engine.OfferLeadership(peer.id) ? 1 : 0; });
     }
     is_futile |= own == before;
