@@ -1,9 +1,11 @@
 #include "simulator/cluster/store_load.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
 #include "multiraft/host.h"
+#include "quorate/record.h"
 #include "support/overload_trial.h"
 
 namespace quorate::cluster_simulator {
@@ -41,11 +43,19 @@ void CheckOverload(Cluster& cluster, Store& store, StoreInstance& caller, int fa
   cluster.report().Trace("PHASE overload");
   cluster.report().Count("overloads");
   int last_record = 0;
+  // The writes of one key would wait in their caller (M-223), and never overload the partition's host.
+  const std::optional<TopicInfo> topic = caller.member()->node()->image()->FindTopic(kStoreTopic);
+  const int32_t partitions = topic.has_value() ? topic->partition_count : 1;
+  auto next_hot_key = [partitions, last_key = 0]() mutable {
+    while (PartitionOfKey(absl::StrCat(++last_key), partitions) != PartitionOfKey("hot", partitions)) {
+    }
+    return absl::StrCat(last_key);
+  };
   const auto write = [&](absl::Duration timeout, const testing::OverloadTrial::Ended& ended) {
     const std::string record = absl::StrCat("load-", ++last_record);
     cluster.scheduler().OnUsefulRequest();
     caller.member()->Write(
-        kStoreTopic, "hot", record, {.timeout = timeout},
+        kStoreTopic, next_hot_key(), record, {.timeout = timeout},
         [ended, note = store.ledger().Begin(record)](const absl::StatusOr<std::string>& answer) mutable {
           std::move(note)(answer);
           ended(answer.status());
