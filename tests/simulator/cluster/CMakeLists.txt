@@ -5,7 +5,7 @@ add_library(quorate_cluster_simulator STATIC
   producer.cc repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc
   simulation.cc store.cc store_backups.cc store_damage.cc store_events.cc store_instance.cc store_ledger.cc
   store_load.cc store_recoveries.cc transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc
-  workload.cc empty_partitions.cc hosted_consumers.cc
+  workload.cc empty_partitions.cc hosted_consumers.cc message_events.cc message_ledger.cc
   ../timer_ledger.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
@@ -46,13 +46,16 @@ cluster_simulator_test(_raft_determinism 1 2..4 --raft --twice)
 cluster_simulator_test(_timers 1,2 3..8 --timers --twice)
 # Each of these recovers a partition without data, whose log begins without a level, and so without a time.
 cluster_simulator_test(_timers_without_time 23,141,187 "" --timers)
+# In seed 49, pins give one instance more than its share of the leaders, which the balancer must leave there.
+cluster_simulator_test(_messages 2..6,49 7..48 --messages)
+cluster_simulator_test(_messages_determinism 1 "" --messages --twice)
 cluster_simulator_test(_operator 2..5 6..30 --operator)
 cluster_simulator_test(_operator_determinism 1 "" --operator --twice)
 
 if(NOT QUORATE_SANITIZE)
   # quorate-cluster-mutants links object files that contain deliberate bugs. These files come before the node's
   # libraries on the link line, so the linker never uses the libraries' normal versions of the same code.
-  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller kafka_core cluster ROOMS shares transactions
+  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller kafka_core cluster member quorum ROOMS shares transactions
     DEPENDS quorate::node PRIVATE_DEPENDS PkgConfig::LIBRE2)
   add_executable(quorate-cluster-mutants mutants.cc mutants_main.cc $<TARGET_OBJECTS:quorate_cluster_simulated>
     $<TARGET_OBJECTS:quorate_journal_simulated> $<TARGET_OBJECTS:quorate_partition_simulated>)

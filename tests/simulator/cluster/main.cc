@@ -31,6 +31,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
   --raft              instead: ClusterMembers with a topic of Raft groups
   --timers            the same, with state machines that schedule records
   --operator          the same, with an operator who does only what the probes allow
+  --messages          instead: two Raft topics whose partitions send to each other, and callers that don't wait
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
   --with KIND,...     run only the seeds that have one of these events
@@ -57,6 +58,7 @@ struct Arguments {
   bool raft = false;
   bool timers = false;
   bool has_operator = false;
+  bool messages = false;
   bool shrink = false;
   bool twice = false;
   bool counts = false;
@@ -86,6 +88,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--raft", &arguments.raft},
                                                  {"--timers", &arguments.timers},
                                                  {"--operator", &arguments.has_operator},
+                                                 {"--messages", &arguments.messages},
                                                  {"--shrink", &arguments.shrink},
                                                  {"--twice", &arguments.twice},
                                                  {"--counts", &arguments.counts}};
@@ -111,6 +114,7 @@ Plan PlanOf(uint64_t seed, const Arguments& arguments) {
   if (arguments.recoveries) return DrawRecoveriesPlan(seed);
   if (arguments.far) return DrawFarPlan(seed);
   if (arguments.workers) return DrawWorkersPlan(seed);
+  if (arguments.messages) return DrawMessagesPlan(seed);
   if (arguments.has_operator) return DrawOperatorPlan(seed);
   if (arguments.raft || arguments.timers) {
     Plan plan = DrawRaftPlan(seed);

@@ -71,8 +71,12 @@ std::vector<Mutant> AllMutants() {
   const auto grouped = [](std::vector<Focus::Step> events) {
     return Focus{.suits = IsReplicated, .events = std::move(events), .raft = true};
   };
+  const auto sending = [](std::vector<Focus::Step> events) {
+    return Focus{.suits = IsReplicated, .events = std::move(events), .has_messages = true};
+  };
   const Focus group_moves = grouped({{kHeal, lasts}, {kReassign, lasts}, {kReassign, lasts}, {kReassign}});
   const std::set<std::string> forks = {"founded-once", "linearizable"};
+  const std::set<std::string> lost_messages = {"messages-once", "messages-arrive"};
   const std::set<std::string> returns = {"accept-stands", "counts-rise"};
   const auto shared = [](Focus focus) {
     focus.shares = true;
@@ -238,6 +242,13 @@ std::vector<Mutant> AllMutants() {
        {"in-sync-has-copies"},
        {.suits = IsReplicated, .events = {{kReassign}}, .has_operator = true}},
       {"X-70", "a recovery skips the partitions", {"linearizable"}, grouped({{kRestoreBackups}})},
+      {"M-223", "a query overtakes the write before it", {"calls-in-order"}, sending({{kHeal}})},
+      {"M-250",
+       "a receiver takes what a new leader delivers again",
+       {"messages-once"},
+       sending({{kPowerLossAll, lasts}, {kPowerLossAll, lasts}, {kPowerLossAll}})},
+      {"M-251", "a snapshot loses the queued messages", lost_messages,
+       sending({{kRecreateTopic, lasts}, {kPowerLossAll, lasts}, {kPowerLossAll}})},
   };
   return mutants;
 }
@@ -246,6 +257,7 @@ std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
   Plan plan = focus.far ? DrawFarPlan(seed) : DrawBasicPlan(seed);
   if (focus.raft) plan = DrawRaftPlan(seed);
   if (focus.has_operator) plan = DrawOperatorPlan(seed);
+  if (focus.has_messages) plan = DrawMessagesPlan(seed);
   if (focus.has_defaults) UseDefaults(&plan);
   if (!focus.suits(plan)) return std::nullopt;
   const std::vector<Event> drawn = std::exchange(plan.events, {});

@@ -30,6 +30,7 @@ struct Focus {
   bool raft = false;          // the plans of --raft
   bool has_operator = false;  // the plans of --operator
   bool has_defaults = false;
+  bool has_messages = false;  // the plans of --messages
 };
 
 struct Mutant {

@@ -79,6 +79,7 @@ bool Find(const Mutant& mutant, const Search& search) {
     auto draw = mutant.focus.raft ? DrawRaftPlan : DrawPlan;
     if (mutant.focus.raft && mutant.focus.events.back().kind == EventKind::kRestoreBackups) draw = DrawRecoveriesPlan;
     if (mutant.focus.has_operator) draw = DrawOperatorPlan;
+    if (mutant.focus.has_messages) draw = DrawMessagesPlan;
     const std::optional<Plan> plan =
         search.focused || mutant.focus.far ? DrawFocusedPlan(seed, mutant.focus) : draw(seed);
     if (!plan.has_value()) continue;

@@ -304,6 +304,22 @@ void AddStoredState(Plan* plan) {
   insert(Pick(random, {1u, 1u, 2u}), {kRestoreTopic});
 }
 
+Plan DrawMessagesPlan(uint64_t seed) {
+  using enum EventKind;
+  Plan plan = DrawRaftPlan(seed);
+  Xoshiro random(seed * 0x9e3779b97f4a7c15 + 12);
+  plan.has_messages = true;
+  plan.has_databases = random.Below(3) == 0;
+  for (Event& event : plan.events) {
+    for (const EventKind loss : {kBlankVolume, kReplaceDirectory, kLoseInstance, kLoseMajority, kRecoverFromBehind}) {
+      if (event.kind == loss) event.kind = kCrash;
+    }
+  }
+  if (random.Below(3) != 0) return plan;
+  for (const EventKind kind : {kBackUpTopic, kRestoreTopic}) InsertEvent(kind, 1, random, &plan);
+  return plan;
+}
+
 Plan DrawOperatorPlan(uint64_t seed) {
   using enum EventKind;
   Xoshiro random(seed * 0x9e3779b97f4a7c15 + 50);

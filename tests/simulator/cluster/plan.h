@@ -166,6 +166,7 @@ struct Plan {
   bool workers = false;           // a Fleet carries out the events
   bool raft = false;              // RunStore does
   bool has_operator = false;      // RunOperator does instead
+  bool has_messages = false;      // RunMessages runs the plan
   bool has_databases = false;     // the Raft groups' state machines are DiskStateMachines
   bool has_timers = false;        // they schedule records
   bool damages_replicas = false;  // and so the groups scrub often
@@ -200,6 +201,8 @@ Plan DrawWorkersPlan(uint64_t seed);
 Plan DrawRaftPlan(uint64_t seed);
 // Gives a third of the plans of --raft databases, backups or damaged files.
 void AddStoredState(Plan* plan);
+// A plan of --raft that loses no disk, and may back up and restore. Sets `has_messages`.
+Plan DrawMessagesPlan(uint64_t seed);
 // Also sets `has_operator`. Each event is one of the operator's tasks, or an outage.
 Plan DrawOperatorPlan(uint64_t seed);
 // Sets `has_defaults`, and drops the settings that contradict it.

@@ -18,6 +18,7 @@
 #include "simulator/cluster/fleet_checks.h"
 #include "simulator/cluster/health.h"
 #include "simulator/cluster/hosted_consumers.h"
+#include "simulator/cluster/message_events.h"
 #include "simulator/cluster/operator.h"
 #include "simulator/cluster/repairs.h"
 #include "simulator/cluster/shard_topics.h"
@@ -600,6 +601,8 @@ Verdict Simulate(const Plan& plan, const RunOptions& options) {
   current_report = &cluster.report();
   if (plan.has_operator) {
     RunOperator(cluster);
+  } else if (plan.has_messages) {
+    RunMessages(cluster);
   } else {
     plan.raft ? RunStore(cluster) : RunFarCluster(cluster);
   }

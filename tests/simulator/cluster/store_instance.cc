@@ -82,6 +82,7 @@ ClusterMemberOptions StoreInstance::MakeOptions() {
     opens_large_ = cluster_->plan().has_operator && replica.id.partition == 0;
     return topic_.state_machines(replica);
   };
+  options.topics.insert(options.topics.end(), other_topics_.begin(), other_topics_.end());
   options.address = BrokerEndpointOf(host_);
   options.on_fault = [this](const absl::Status& cause) { Check("keeps-running", cause); };
   options.configure = [&plan](NodeOptions& node) {

@@ -5,6 +5,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "cluster/sharded_state/plane.h"
 #include "simulator/cluster/cluster.h"
@@ -20,6 +22,7 @@ class StoreInstance final : private ExecutorFactory {
   StoreInstance(int host, DeclaredTopic topic, Cluster* cluster);
   ~StoreInstance() override { End(HostState::kProcessGone); }
 
+  void AlsoDeclare(DeclaredTopic topic) { other_topics_.push_back(std::move(topic)); }
   // Does nothing if the process is already running, or the machine is gone.
   void Start();
   void End(HostState state);
@@ -68,6 +71,7 @@ class StoreInstance final : private ExecutorFactory {
 
   const int host_;
   const DeclaredTopic topic_;
+  std::vector<DeclaredTopic> other_topics_;
   Cluster* const cluster_;
   Xoshiro random_;
   Disk disk_;
