@@ -115,6 +115,9 @@ TEST_CASE("--from-file reads the output of --export, even after a spreadsheet ha
              Contains("f, line 2: 'a,x,7'"));
   CHECK_FALSE(ParseOffsetFile("a,0,7\n", "f", std::nullopt).ok());
   CHECK_FALSE(ParseOffsetFile("", "f", "g").ok());
+  for (const char* saved : {"topic,partition,offset\ra,0,7\r", "a,0,7,\n", ",,\na,0,7\n,,\n", "g;a;0;7;;\n"})
+    CHECK(ParseOffsetFile(saved, "f", "g").value_or(GroupOffsets()) == one);
+  CHECK_FALSE(ParseOffsetFile("g,2024,0,\n", "f", "g").ok());
 }
 
 TEST_CASE("consumer-groups refuses conflicting options", "[cli]") {

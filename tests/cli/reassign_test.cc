@@ -281,6 +281,17 @@ TEST_CASE("reassign-partitions sets and clears throttles while a broker is down"
   CHECK(cluster.broker_descriptions == 0);
 }
 
+TEST_CASE("--verify names a partition that doesn't exist", "[cli]") {
+  FakeCluster cluster;
+  const TempDir dir;
+  const std::string path =
+      dir.Write("plan.json", R"({"partitions": [{"topic": "ORDERS", "partition": 0, "replicas": [1]}]})");
+  CHECK_THAT(Run(&cluster, {"kafka-reassign-partitions.sh", "--bootstrap-server", "h:1", "--verify",
+                            "--reassignment-json-file", path})
+                 .err,
+             matchers::Contains("the partition 'ORDERS-0' doesn't exist"));
+}
+
 TEST_CASE("--verify with an empty list clears the brokers' throttles", "[cli]") {
   FakeCluster cluster;
   auto& of_broker = cluster.configs[{ConfigResource::Type::kBroker, "2"}];

@@ -318,6 +318,8 @@ absl::Status VerifyReassignments(const ReassignArgs& args, const ReassignmentFil
       out << "There is no active reassignment of partition " << ReadableText(TopicAndIndex(name))
           << ", but replica set is " << JoinIds(present) << " rather than " << JoinIds(target) << ".\n";
     }
+    if (found == placement.present.end())
+      *context.err << "warning: the partition '" << ReadableText(TopicAndIndex(name)) << "' doesn't exist.\n";
   }
   out << '\n';
   const bool has_moves = ReportMoves(context, file.directories, moves);

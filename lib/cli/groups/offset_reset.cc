@@ -146,12 +146,19 @@ absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std:
   }
   bool is_first = true;
   int64_t next_number = 1;
-  for (absl::string_view rest = text; !rest.empty();) {
+  // Excel's "CSV (Macintosh)" ends its lines with a carriage return.
+  const std::string rows = absl::StrContains(text, '\n') ? text : absl::StrReplaceAll(text, {{"\r", "\n"}});
+  for (absl::string_view rest = rows; !rest.empty();) {
     const absl::string_view before = rest;
     auto [line, cells] = TakeRow(&rest);
     const int64_t number = next_number;
     next_number += std::count(before.begin(), before.end() - rest.size(), '\n');
-    if (line.empty() || (std::exchange(is_first, false) && IsHeader(cells))) continue;
+    // Spreadsheets save empty rows and columns. But GROUP,TOPIC,PARTITION without an offset isn't a row without a
+    // group.
+    const size_t width = group && cells.front() != *group ? 3 : 4;
+    while (cells.size() > width && cells.back().empty()) cells.pop_back();
+    if (std::ranges::all_of(cells, &std::string::empty)) continue;
+    if (std::exchange(is_first, false) && IsHeader(cells)) continue;
     for (std::string& cell : cells) cell = NameInCell(cell);
     if (cells.size() == 3 && group) cells.insert(cells.begin(), *group);
     int32_t partition = 0;
@@ -161,7 +168,8 @@ absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std:
                       offset >= 0;
     if (!good) {
       return Bad(absl::StrCat(path, ", line ", number, ": '", line, "' isn't ",
-                              group ? "TOPIC,PARTITION,OFFSET" : "GROUP,TOPIC,PARTITION,OFFSET"));
+                              group ? "TOPIC,PARTITION,OFFSET" : "GROUP,TOPIC,PARTITION,OFFSET",
+                              ", with both numbers in plain digits"));
     }
     const TopicPartition named{cells[1], partition};
     if (const auto [first, is_new] = lines.try_emplace({cells[0], named}, number); !is_new) {

@@ -37,6 +37,8 @@ absl::string_view Explanation(wire::ErrorCode error) {
   switch (error) {
     case wire::kUnknownTopicOrPartition:
       return "the topic or partition doesn't exist";
+    case wire::kInvalidTopicException:
+      return "the topic is an internal one, or its name isn't 1 to 249 ASCII letters, digits, '.', '_' and '-'";
     case wire::kOffsetOutOfRange:
       return "the offset is outside the partition's log";
     case wire::kLeaderNotAvailable:
