@@ -27,6 +27,7 @@
 #include "controller/sessions.h"
 #include "controller/suspicions.h"
 #include "controller/topics.h"
+#include "metadata/expired_certificate.h"
 #include "metadata/image_builder.h"
 #include "metadata/log_doubt.h"
 #include "metadata/version_gate.h"
@@ -93,6 +94,8 @@ void Controller::Claim(MetadataImagePtr committed, Epoch epoch, Instant now) {
   unmarked_ = 0;
   suspicions_.Clear();
   balance_.Begin(now);
+  hand_overs_.Begin(now);
+  NoteCertificates();
   placement_.Begin(*uncommitted_);
   sessions_.Clear();
   uncommitted_->ForEachBroker([&](const BrokerInfo& broker) {
@@ -386,6 +389,7 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
       }
       if (draft.size() == 0) placement_.OnTime(ctx.now, sessions_, draft);
       if (draft.size() == 0) silent_workers_.OnTime(ctx.now, config_, reports_, sessions_, draft);
+      if (draft.size() == 0 && has_expired_broker_) hand_overs_.OnTime(ctx.now, suspicions_, reports_, draft);
       if (draft.size() == 0) balance_.OnTime(ctx.now, suspicions_, reports_, draft);
       return response;
     }
@@ -398,8 +402,9 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
 Instant Controller::NextDeadline() const {
   if (!active()) return Instant::Infinite();
   if (has_sweeps() || defaults_due_) return {};
-  return std::min(
-      {NextSessionEnd(), silent_workers_.next_deadline(), balance_.next_deadline(), placement_.next_deadline()});
+  return std::min({NextSessionEnd(), silent_workers_.next_deadline(), balance_.next_deadline(),
+                   placement_.next_deadline(),
+                   has_expired_broker_ ? hand_overs_.next_deadline() : Instant::Infinite()});
 }
 
 Instant Controller::NextSessionEnd() const {
@@ -442,8 +447,10 @@ void Controller::Note(const metadata::Record& record) {
   placement_.Note(record, *uncommitted_);
   if (std::holds_alternative<metadata::PartitionRecord>(record)) {
     balance_.OnChanged();
+    hand_overs_.OnChanged();
   } else if (const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record)) {
     balance_.OnChanged();
+    hand_overs_.OnChanged();
     if (change->leader && change->recovery == LeaderRecoveryState::kRecovering) ++unclean_elections_;
     if (change->leader) reports_.Forget(change->id);
   } else if (const auto* deletion = std::get_if<metadata::RemoveTopicRecord>(&record)) {
@@ -482,6 +489,16 @@ void Controller::NoteBroker(NodeId id) {
   // Unclean elections may have waited for this broker's reports.
   if (broker != nullptr && !broker->active() && metadata::HasDoubts(*broker)) sweeper_.OnRulesChanged(*uncommitted_);
   balance_.OnChanged();
+  hand_overs_.OnChanged();
+  if (has_expired_broker_ || metadata::HasExpiredCertificate(*uncommitted_, id)) NoteCertificates();
+}
+
+void Controller::NoteCertificates() {
+  has_expired_broker_ = false;
+  uncommitted_->ForEachBroker([this](const BrokerInfo& broker) {
+    has_expired_broker_ = broker.active() && metadata::HasExpiredCertificate(*uncommitted_, broker.id);
+    return !has_expired_broker_;
+  });
 }
 
 // Those that have left all their partitions by now may stop once the others know of it.

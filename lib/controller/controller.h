@@ -182,6 +182,7 @@ class Controller {
   // `record` took effect.
   void Note(const metadata::Record& record);
   void NoteBroker(NodeId id);
+  void NoteCertificates();
   void NoteShutdowns();
   void NoteDefaults();
 
@@ -199,6 +200,8 @@ class Controller {
   SilentWorkers silent_workers_;
   Suspicions suspicions_{config_.leader_balance_interval};
   LeaderBalance balance_;
+  LeaderBalance hand_overs_{absl::Seconds(1), LeaderBalance::Goal::kValidCertificate};
+  bool has_expired_broker_ = false;  // `hand_overs_` runs only then
   PlacementUpkeep placement_{config_};
   Growth growth_{config_};
   LogReports reports_;

@@ -13,6 +13,7 @@
 #include "controller/errors.h"
 #include "controller/partition_change.h"
 #include "controller/placer.h"
+#include "metadata/expired_certificate.h"
 #include "metadata/image_state.h"
 #include "quorate/limits.h"
 #include "quorate/metadata.h"
@@ -162,7 +163,15 @@ constexpr size_t kCheckedPartitionsMax = 10'000;
 // the compact PartitionState and avoids building a PartitionInfo.
 bool MayLead(const MetadataImage& image, const metadata::PartitionState& partition) {
   const NodeId preferred = partition.replica(0);
-  return partition.leader() != preferred && partition.in_isr(0) && IsActive(image, preferred);
+  return partition.leader() != preferred && partition.in_isr(0) && IsActive(image, preferred) &&
+         !metadata::HasExpiredCertificate(image, preferred);
+}
+
+bool MustWait(const PartitionId& id, NodeId replica, Instant now, const Suspicions& suspicions, Draft& draft) {
+  const BrokerInfo& preferred = *draft.image().FindBroker(replica);
+  const bool is_unwelcome =
+      draft.image().KindOf(id.topic) != TopicKind::kRecords && !draft.placer().Welcomes(id, replica);
+  return is_unwelcome || suspicions.IsPenalized(preferred, now) || suspicions.IsSuspect(preferred, now);
 }
 
 }  // namespace
@@ -205,13 +214,12 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, const LogR
     seen += static_cast<size_t>(state.partition_count);
     for (int32_t p = 0; p < state.partition_count; ++p) {
       const metadata::PartitionState& partition = topics.partitions[state.SlotOf(p)];
-      if (!MayLead(image, partition) || image.KindOf(topic.id) == TopicKind::kRaft) continue;
+      const bool is_due = goal_ == Goal::kPreferredReplica ? MayLead(image, partition)
+                                                           : metadata::HasExpiredCertificate(image, partition.leader());
+      if (!is_due || image.KindOf(topic.id) == TopicKind::kRaft) continue;
       // A partition's only replica stays in the ISR when its directory fails, but it can't lead.
-      if (reports.IsOffline(image, {topic.id, p}, partition.replica(0))) continue;
-      const BrokerInfo& preferred = *image.FindBroker(partition.replica(0));
-      const bool is_unwelcome =
-          image.KindOf(topic.id) != TopicKind::kRecords && !draft.placer().Welcomes({topic.id, p}, preferred.id);
-      if (is_unwelcome || suspicions.IsPenalized(preferred, now) || suspicions.IsSuspect(preferred, now)) {
+      if (reports.IsOffline(image, {topic.id, p}, partition.replica(0)) && partition.in_isr(0)) continue;
+      if (goal_ == Goal::kPreferredReplica && MustWait({topic.id, p}, partition.replica(0), now, suspicions, draft)) {
         changed_ = true;  // try again in a later pass
         continue;
       }

@@ -7,6 +7,7 @@
 #ifndef QUORATE_CONTROLLER_LEADER_ELECTIONS_H_
 #define QUORATE_CONTROLLER_LEADER_ELECTIONS_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -39,8 +40,13 @@ absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& req
 // Not thread-safe. The caller supplies the current time.
 class LeaderBalance {
  public:
+  enum class Goal : uint8_t {
+    kPreferredReplica,
+    kValidCertificate,  // only takes leaderships from brokers whose certificates have expired
+  };
   // An infinite interval turns balancing off.
-  explicit LeaderBalance(absl::Duration interval) : interval_(interval) {}
+  explicit LeaderBalance(absl::Duration interval, Goal goal = Goal::kPreferredReplica)
+      : interval_(interval), goal_(goal) {}
 
   // Call it when this controller becomes active. The first pass runs one interval later. Some brokers may have failed
   // together with the previous controller, and the delay gives them time to come back.
@@ -55,6 +61,7 @@ class LeaderBalance {
 
  private:
   const absl::Duration interval_;
+  const Goal goal_;
   Instant due_ = Instant::Infinite();
   bool changed_ = true;
   std::optional<std::string> at_;  // the name of the topic at which the pass resumes; nullopt between passes

@@ -6,6 +6,7 @@
 #include "controller/bounds.h"
 #include "controller/configs.h"
 #include "controller/placer.h"
+#include "metadata/expired_certificate.h"
 #include "metadata/hosting.h"
 #include "metadata/placement_section.h"
 #include "metadata/raft_groups.h"
@@ -95,6 +96,13 @@ std::optional<metadata::PartitionChangeRecord> BuildOwnerChange(Placer& placer, 
   if (owner == kNoNode && target.mode == ElectionMode::kPreferred && may_own(replicas.front()))
     owner = replicas.front();
   if (owner == kNoNode && may_stay) owner = current.leader;
+  // No new client reaches a broker whose certificate has expired. If all are alike, the present owner stays.
+  const auto is_valid = [&](NodeId broker) { return !metadata::HasExpiredCertificate(image, broker); };
+  if (target.mode == ElectionMode::kPreferred && !target.reassigns && !is_valid(owner)) {
+    const auto is_successor = [&](NodeId broker) { return is_candidate(broker) && is_valid(broker); };
+    owner = may_stay && is_valid(current.leader) ? current.leader : placer.ChooseLeader(id, replicas, is_successor);
+    if (owner == kNoNode && may_stay) owner = current.leader;
+  }
   if (owner == kNoNode && target.reassigns) owner = FirstAmong(replicas, may_own);
   if (owner == kNoNode && pin != nullptr)
     owner = FirstAmong(pin->nodes, [&](NodeId broker) { return may_own(broker) && placer.Welcomes(id, broker); });

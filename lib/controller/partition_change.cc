@@ -9,6 +9,7 @@
 #include "controller/placer.h"
 #include "controller/raft_topics.h"
 #include "controller/recovery.h"
+#include "metadata/expired_certificate.h"
 #include "metadata/log_doubt.h"
 #include "metadata/min_isr.h"
 
@@ -117,6 +118,21 @@ bool AwaitsLastMember(const ReplicaList& isr, ElectionMode mode, Acceptable acce
   return isr.size() == 1 && !acceptable(isr.front()) && rules.image->FindBroker(isr.front()) != nullptr;
 }
 
+// No new client reaches a broker whose certificate has expired, so another member of the ISR gets the leadership. If
+// all are alike, a working leader stays, because its clients are connected.
+Election AvoidExpired(Election election, const PartitionInfo& current, const ReplicaList& isr, ElectionMode mode,
+                      Acceptable trusted, const PartitionRules& rules) {
+  const auto has_expired = [&](NodeId id) { return metadata::HasExpiredCertificate(*rules.image, id); };
+  const bool is_open = mode == ElectionMode::kPreferred || election.leader != current.leader;
+  if (rules.image == nullptr || !is_open || election.unclean || !IsAmong(isr, election.leader) ||
+      !has_expired(election.leader)) {
+    return election;
+  }
+  const auto is_valid = [&](NodeId id) { return trusted(id) && !has_expired(id); };
+  const Election other = Elect(current, isr, ElectionMode::kOnline, is_valid);
+  return other.leader != kNoNode ? other : Elect(current, isr, ElectionMode::kOnline, trusted);
+}
+
 }  // namespace
 
 PartitionRules RulesOf(Placer& placer, const TopicId& topic) {
@@ -174,7 +190,8 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   const ElectionMode mode = ModeInForce(current, target, doubted, acceptable, rules);
   const Election election = AwaitsLastMember(isr, mode, acceptable, rules)
                                 ? Election()
-                                : Elect(current, isr, elr, target.best_log, mode, acceptable, doubted);
+                                : AvoidExpired(Elect(current, isr, elr, target.best_log, mode, acceptable, doubted),
+                                               current, isr, mode, is_trusted, rules);
   const bool lossy = election.unclean || election.recovered || (target.is_lossy && election.leader != kNoNode);
   if (election.unclean) recovery = LeaderRecoveryState::kRecovering;
   if (election.leader != kNoNode) {

@@ -6,6 +6,7 @@
 
 #include "controller/configs.h"
 #include "controller/node_histories.h"
+#include "metadata/expired_certificate.h"
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
 #include "metadata/raft_groups.h"
@@ -56,7 +57,8 @@ void Placer::CountLoads() {
   image_.ForEachBroker([this](const BrokerInfo& broker) {
     if (!metadata::CanHost(broker, TopicKind::kOwnership)) return true;
     hosts_[broker.id].broker = &broker;
-    hosts_[broker.id].is_cordoned = IsCordoned(image_, broker.id);
+    // An expired certificate has the same effect: the node gains only what no other can take.
+    hosts_[broker.id].is_cordoned = IsCordoned(image_, broker.id) || metadata::HasExpiredCertificate(image_, broker.id);
     return true;
   });
   counts_.ForgetDeleted(image_);
@@ -236,7 +238,7 @@ bool Placer::Welcomes(const PartitionId& id, NodeId node) {
   if (share == topic.shares.end()) return false;
   Host& host = *share->second.host;
   return host.broker->active() && !IsSuspect(node) && host.Of(topic.kind).leads < host.allowance &&
-         RefusalRank(id, host) == 0;
+         RefusalRank(id, host) == 0 && !metadata::HasExpiredCertificate(image_, node);
 }
 
 // ---- Choices --------------------------------------------------------------------------------------------------------

@@ -4,5 +4,5 @@ quorate_test(controller
           producer_ids_test.cc registry_test.cc sessions_test.cc topics_test.cc partition_sweeper_test.cc version_test.cc
           log_recovery_test.cc placer_test.cc partition_counts_test.cc raft_topics_test.cc offsets_replicas_test.cc
           reassignments_test.cc recovery_test.cc security_test.cc terms_test.cc workers_test.cc
-          default_replicas_test.cc
+          default_replicas_test.cc expired_certificates_test.cc
   DEPENDS quorate::controller)
