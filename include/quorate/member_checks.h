@@ -17,8 +17,8 @@
 
 namespace quorate {
 
-// Returns the problems of the members whose StatusServers are at `urls`, such as "http://host-1:8080", most severe
-// first. A member that doesn't answer within `timeout` is an error of the kind "unreachable". `blocks` isn't filled in.
+// Returns the problems that the status servers at `urls`, such as "http://host-1:8080", report, most severe first. One
+// that doesn't answer within `timeout` is an error of the kind "unreachable". `blocks` isn't filled in.
 std::vector<HealthProblem> CheckMembers(const std::vector<std::string>& urls, absl::Duration timeout,
                                         const TlsOptions& https = {});
 

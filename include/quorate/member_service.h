@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "quorate/file_system.h"
 #include "quorate/query_answer.h"
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
@@ -36,7 +37,7 @@ struct MemberAccess {
     kWrite,
     kRead,
     kDescribe,    // the quorum
-    kAdminister,  // to change the voters or the leader, and to compare the replicas
+    kAdminister,  // to change the voters or the leader, to compare the replicas, and to fetch a backup
   };
   Operation operation = Operation::kJoin;
   absl::string_view principal = {};  // from the certificate: "User:CN=alice"; without one, "User:ANONYMOUS"
@@ -74,9 +75,12 @@ class MemberService {
     ExecutorFactory* executors = nullptr;
     // A ClusterMember sets only this. Its node has a status page of its own, so StatusServer just names the address.
     std::function<void(const std::string& address, const std::optional<TlsOptions>& https)> serve_status = {};
-    QuorumHost* host = nullptr;  // takes the place of `node` for QuorumHostOptions::http; it has been started
+    QuorumHost* host = nullptr;  // takes the place of `node` on a host; it has been started
     // Makes a client that calls the other members as this member does, with its protocol and its TLS.
     std::function<absl::StatusOr<std::unique_ptr<RpcClient>>()> make_rpc_client = {};
+    // The member's or the host's storage.path, in which a service may keep a folder of its own.
+    std::string directory = {};
+    FileSystem* files = nullptr;
   };
   using Factory = std::function<absl::StatusOr<std::unique_ptr<MemberService>>(const Parts& parts)>;
 
@@ -85,7 +89,8 @@ class MemberService {
   virtual void Drain(absl::Duration /*grace*/) {}
 };
 
-// Serves `quorate metadata-quorum` on the member's port. Link quorate::requests.
+// Serves `quorate health`, `member` and `backup create` on the port of a member or a host, and on a member's also
+// `quorate metadata-quorum`. Link quorate::requests.
 MemberService::Factory AdminCommands();
 
 // Serves the probes, the metrics and a status page over HTTP at `address`, such as "127.0.0.1:8080", or ":8080" for all

@@ -84,6 +84,10 @@ struct QuorumHostOptions {
   size_t voters_min = 3;
   // For the other hosts' messages; 1 to 64. Raise it if the thread "quorate-peer" is always busy while cores are idle.
   int receive_threads = 1;
+  // AdminCommands() serves `quorate health`, `member` and `backup create` on the port. Link quorate::requests.
+  MemberService::Factory admin = {};
+  // Decides on those commands. It needs `tls`. Null: they are for the callers that `authorize_peer` accepts.
+  MemberAuthorizer authorize_admin = {};
 };
 
 // What an application gives to one group. The state machine must outlive the node.
@@ -198,6 +202,11 @@ class QuorumHost {
   // FormNewQuorum (quorate/quorum_recovery.h) for a group that has lost its majority, and isn't open. It can lose
   // committed records. `accept_loss` also gives up damaged records, and all after them.
   virtual absl::Status RecoverGroup(ClusterId group, bool accept_loss = false) = 0;
+
+  // QuorumNode::Describe and Backup of this host's replica, for a caller without the node. The replica must be open.
+  [[nodiscard]] virtual std::optional<QuorumDescription> DescribeGroup(ClusterId group) const = 0;
+  virtual void BackUpGroup(ClusterId group, const std::string& directory, absl::Duration timeout,
+                           absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) = 0;
 
   [[nodiscard]] virtual HostDescription Describe() const = 0;
   [[nodiscard]] virtual uint16_t port() const = 0;

@@ -67,6 +67,10 @@ class PeerHandler {
   // Optional for a transport: call it when a message has arrived in part, and about every 10 ms while more of it comes.
   // Without it, a leader whose message takes longer than the followers' timeout seems silent, and is replaced.
   virtual void OnPeerMessagePart(const PeerMessagePart& /*part*/) {}
+  // Optional for a transport: `peer` runs, but one end refuses the connection that we open, so that the problems can
+  // name `why`. That holds until a call with OK, or until OnPeerConnected. With our own id: we have just refused
+  // another process that uses it.
+  virtual void OnPeerRefused(NodeId /*peer*/, const absl::Status& /*why*/) {}
 };
 
 struct TransportIdentity {

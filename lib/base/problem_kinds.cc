@@ -4,7 +4,10 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/utf8.h"
+#include "quorate/status.h"
 
 namespace quorate {
 namespace {
@@ -14,8 +17,8 @@ using enum Blocks;
 using enum HealthSeverity;
 
 constexpr char kStartControllers[] =
-    "Start a majority of the controllers, and check that they can reach each other; if a majority has lost its disks, "
-    "use quorate storage recover-quorum, or quorate member recover for a ClusterMember";
+    "Start a majority of the controllers, and check that they can reach each other. Only if a majority has lost its "
+    "disks for good, stop all nodes, and run quorate member recover on the survivors' directories";
 constexpr char kMakeRoom[] = "Enlarge the disk, delete topics, or lower their retention";
 constexpr char kPublishKeys[] =
     "Let the issuer publish its keys, or correct sasl.oauthbearer.jwks.endpoint.url. Restart no other node until then";
@@ -62,6 +65,11 @@ constexpr ProblemKind kOfNodes[] = {
     {"issuer_keys_missing/since_start", kError, kReadiness, kPublishKeys},
     {"limit_reached", kError, kNothing},
     {"listener_missing", kError, kNothing},
+    {"address_shared", kError, kNothing,
+     "Give each broker an address of its own in advertised.listeners, or in an instance's options, and restart it"},
+    {"id_shared", kError, kNextStop,
+     "Stop the process that started later, and restart no other until then. Give it an id of its own, and an empty "
+     "directory"},
     {"auto_create_failed", kError, kNothing,
      "Start more brokers, correct the replication factor or the limit in the configuration, or create the topic with "
      "quorate topics"},
@@ -147,7 +155,8 @@ constexpr ProblemKind kOfNodes[] = {
     {"no_brokers", kNotice, kNothing, "Start a node with the role broker; if one runs, read its log"},
     {"two_voters", kNotice, kNothing, "Add a third controller; see docs/manual/change.md"},
     {"controller_not_voting", kNotice, kNothing,
-     "If it should vote, add it with quorate metadata-quorum add-controller. If it was retired, ignore this"},
+     "If it should vote, add it to the voters with quorate member set. If it is retired, stop it or take that role "
+     "away"},
 };
 
 // Members and hosts also have some of the kinds above.
@@ -157,10 +166,15 @@ constexpr ProblemKind kOfQuorums[] = {
     {"no_leader", kError, kReadiness, "Start the missing members, and check that they reach each other"},
     {"no_leader/repair", kError, kReadiness,
      "Wait while this member copies what it lacks, and keep the others running"},
+    {"no_leader/reached", kError, kReadiness,
+     "All voters run. Take the step that the cause names, or else wait for the election"},
+    {"no_leader/empty", kError, kReadiness,
+     "Start the other voters, and check that they reach each other. A first start needs all of them"},
     {"no_leader/node", kError, kReadiness, kStartControllers},
     {"no_leader/host", kError, kReadiness,
      "Start the missing hosts, and wait while this one copies its replicas. Call DeleteGroup here if the group was "
-     "deleted. Call RecoverGroup only if most of the group's disks are lost, and no host names a leader for it"},
+     "deleted. Use quorate member recover only if most of the group's disks are lost, and no host names a leader for "
+     "it"},
     {"no_leader/topic", kError, kReadiness,
      "Start the missing instances, or finish the topic's restore. If most disks of the partition are lost, run quorate "
      "partitions recover for its topic, which may lose writes"},
@@ -177,13 +191,15 @@ constexpr ProblemKind kOfQuorums[] = {
     {"certificate_refused", kError, kNextStop, kReplaceCertificate},
     {"certificate_refused/since_start", kError, kReadiness, kReplaceCertificate},
     {"voter_unreachable", kWarning, kNextStop, "Start that member, or check its address and its certificate"},
+    {"voter_unreachable/node", kWarning, kNextStop, "Start it, or check that the controllers can reach each other"},
     {"voter_unreachable/host", kWarning, kNextStop,
      "Start that host and open the group there, or replace the voter with MoveGroup"},
     {"voter_behind", kWarning, kNextStop, "Wait, or look at that member's own problems"},
     {"voter_silent", kWarning, kNextStop, "Check that its process runs, and isn't frozen"},
     {"too_few_voters", kWarning, kNextStop,
      "Start that member. If it is retired, remove it from the voters, or from the list of members"},
-    {"too_few_voters/host", kWarning, kNextStop, "Add a voter with MoveGroup from kNoNode, or lower voters_min"},
+    {"too_few_voters/host", kWarning, kNextStop,
+     "Add a voter with quorate member set or MoveGroup, or lower voters_min"},
     {"too_few_voters/topic", kWarning, kNextStop,
      "Start the partition's instances, and wait for their copies. After a recovery, confirm it first"},
     {"apply_behind", kWarning, kReadiness, "Read and write at other members, and speed this one up or lower the load"},
@@ -215,7 +231,7 @@ constexpr ProblemKind kOfQuorums[] = {
     {"settings_differ", kWarning, kNothing,
      "Give all members the same settings, and change a pragma by a migration. Then compare the replicas."},
     {"members_outdated", kWarning, kNothing,
-     "Pass the present list at its next start, or call SetMembers with the wanted one."},
+     "Pass the present list at its next start, or give the wanted one to quorate member set."},
     {"log_unbounded", kWarning, kNothing,
      "Implement CaptureSnapshot and LoadSnapshot, or remove the cause of their failure, which the log names"},
     {"groups_not_ready", kError, kReadiness, "See the groups' problems"},
@@ -233,6 +249,7 @@ constexpr ProblemKind kOfQuorums[] = {
      "Check the network between these hosts. If calls time out here, repeat them at a third host."},
     {"duplicate_host", kWarning, kNothing, "Stop the one that started later."},
     {"host_down", kNotice, kNothing, "Start it. If it is retired, move its groups away and take it out of members"},
+    {"host_down/refused", kWarning, kNothing},
     {"host_down/topic", kNotice, kNothing, "Start it. If it is retired, run quorate cluster unregister"},
     {"draining", kNotice, kNothing, "Stop it, or call EndDrain"},
     {"draining/topic", kNotice, kNothing, "Wait until it has stopped, or has reached the controllers"},
@@ -265,7 +282,7 @@ constexpr absl::string_view kOfOwnCopies[] = {"replica_behind", "raft_replica_fa
 constexpr absl::string_view kSharedByNodes[] = {
     "no_quorum",          "voter_lost",       "history_conflict", "under_replicated", "partitions_without_majority",
     "single_copy",        "too_few_replicas", "topic_missing",    "topic_differs",    "host_down",
-    "import_interrupted", "lossy_election"};
+    "import_interrupted", "lossy_election",   "address_shared"};
 
 const ProblemKind* Find(absl::string_view key) {
   for (const absl::Span<const ProblemKind> rows : {absl::MakeConstSpan(kOfQuorums), absl::MakeConstSpan(kOfNodes)}) {
@@ -300,13 +317,41 @@ HealthProblem MakeProblem(QuorumOwner owner, absl::string_view kind, std::string
   return MakeProblem(own != nullptr ? own->key : kind, std::move(message));
 }
 
-std::string RemedyForLostController(const ReplicaKey& voter) {
+std::string RemedyForLostController(const ReplicaKey& voter, size_t voters) {
   // Any id matches a static voter whose directory the quorum hasn't recorded.
   return absl::StrCat(
-      "Start it, or check that the controllers can reach each other; if it is gone for good, run quorate "
-      "metadata-quorum remove-controller --controller-id ",
-      voter.id.value(), " --controller-directory-id ",
+      "Start it, or check that the controllers can reach each other; if its machine is gone for good, start a new node "
+      "with its id; only to shrink the quorum to ",
+      voters - 1, " voters, run quorate metadata-quorum remove-controller --controller-id ", voter.id.value(),
+      " --controller-directory-id ",
       voter.directory.is_zero() ? "$(quorate storage random-uuid)" : voter.directory.ToString());
+}
+
+absl::string_view RemedyForHandshake(absl::string_view failure) {
+  if (!absl::StrContains(failure, "TLS") || !absl::StrContains(failure, "certificate")) return "";
+  if (absl::StrContains(failure, "expired"))
+    return "Replace the file of the expired certificate. A running node loads it within seconds, so restart none";
+  return "Correct the certificate or the trust store that the cause names";
+}
+
+HealthProblem RefusedPeerProblem(QuorumOwner owner, absl::string_view peer, const absl::Status& why) {
+  const bool is_host = owner == QuorumOwner::kHost || owner == QuorumOwner::kTopic;
+  std::string cause = absl::StrCat("the connection to ", peer, " is refused: ", ReadableText(why.message()));
+  absl::string_view remedy = RemedyForHandshake(why.message());
+  if (absl::StrContains(why.message(), "may not be a peer")) {
+    // The probes show only the cause, so it names the setting.
+    const bool is_node = owner != QuorumOwner::kMember && owner != QuorumOwner::kHost;
+    absl::StrAppend(&cause, is_node ? ", which takes a place in super.users" : "");
+    remedy = is_node ? "Add that principal to super.users on every node, and restart them"
+                     : "Correct the certificate, or let authorize_peer and authorize accept that principal everywhere";
+  } else if (ReasonOf(why) == Reason::kWrongReplica) {
+    remedy = "Give each node an id of its own, and list each under its own address";
+  } else if (ReasonOf(why) == Reason::kWrongCluster) {
+    remedy = "Correct the address, or else the cluster's id or name on the node that has the wrong one";
+  } else if (remedy.empty()) {
+    remedy = "That peer runs, so correct what the cause names";
+  }
+  return MakeProblem(is_host ? "host_down/refused" : "voter_unreachable", std::move(cause), remedy);
 }
 
 HealthProblem OfSparePart(HealthProblem problem) {

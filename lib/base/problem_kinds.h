@@ -11,10 +11,12 @@
 #ifndef QUORATE_BASE_PROBLEM_KINDS_H_
 #define QUORATE_BASE_PROBLEM_KINDS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "quorate/health.h"
@@ -41,8 +43,12 @@ absl::Span<const ProblemKind> KindsOfNodes();
 HealthProblem MakeProblem(absl::string_view key, std::string message, absl::string_view remedy = {});
 // Takes the owner's case of the kind, if it has one.
 HealthProblem MakeProblem(QuorumOwner owner, absl::string_view kind, std::string message);
-// The remedy for a controller that the others miss.
-std::string RemedyForLostController(const ReplicaKey& voter);
+// The remedy for one of `voters` controllers that the others miss, while they have a leader.
+std::string RemedyForLostController(const ReplicaKey& voter, size_t voters);
+// For a running peer with which no connection comes about (PeerHandler::OnPeerRefused). `peer` is such as "node 2".
+HealthProblem RefusedPeerProblem(QuorumOwner owner, absl::string_view peer, const absl::Status& why);
+// Empty unless a failed connection's message blames a certificate.
+absl::string_view RemedyForHandshake(absl::string_view failure);
 
 // ---- From a part's list into its whole's ----
 

@@ -38,13 +38,14 @@ add_library(quorate_cli STATIC
   common/arguments.cc common/client_properties.cc common/connection.cc common/context.cc common/hidden_topics.cc
   common/file_access.cc common/output.cc common/partition_selection.cc common/signals.cc common/text_input.cc
   groups/consumer_groups_command.cc groups/groups_text.cc groups/offset_reset.cc
-  migrate/group_copy.cc
+  members/backup_command.cc members/host_recovery.cc members/member_command.cc members/running_process.cc
+  members/voter_commands.cc migrate/group_copy.cc
   migrate/migrate_command.cc migrate/source_cluster.cc migrate/target_cluster.cc migrate/transfer_commands.cc
   records/delete_records_command.cc records/get_offsets_command.cc
   server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc
   server/container_environment.cc server/container_mounts.cc server/node_config.cc server/start_topics.cc
-  server/systemd.cc
-  storage/controller_endpoints.cc storage/member_commands.cc storage/release_versions.cc
+  server/remedy_commands.cc server/systemd.cc
+  storage/controller_endpoints.cc storage/release_versions.cc
   storage/storage_command.cc storage/storage_format.cc storage/storage_recovery.cc
   ${kafka_client_sources})
 target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)

@@ -35,9 +35,9 @@ void AddDeleteRecordsCommand(CLI::App* app, Context* context);       // delete_r
 void AddConsumerGroupsCommand(CLI::App* app, Context* context);      // consumer_groups_command.cc
 void AddShareGroupsCommand(CLI::App* app, Context* context);         // consumer_groups_command.cc
 void AddMigrateCommand(CLI::App* app, Context* context);             // migrate_command.cc
-void AddBackupCommand(CLI::App* app, Context* context);              // member_commands.cc
+void AddBackupCommand(CLI::App* app, Context* context);              // backup_command.cc
 void AddPartitionsCommand(CLI::App* app, Context* context);          // partitions_command.cc
-void AddMemberCommand(CLI::App* app, Context* context);              // member_commands.cc
+void AddMemberCommand(CLI::App* app, Context* context);              // member_command.cc
 
 // The imports and the export of `quorate storage`.
 void AddTransferCommands(CLI::App* storage, Context* context);  // transfer_commands.cc

@@ -85,7 +85,7 @@ absl::Status CheckPreviousEpoch(const BrokerRegistrationRequest& request, const 
       kInvalidRegistration,
       absl::StrCat("Broker ", request.broker.value(), " has stored the broker epoch ", request.previous_epoch.value(),
                    ", which this metadata log never gave it, so the metadata is older than the broker's records. Stop "
-                   "all nodes and run quorate storage recover-quorum (for a member: quorate member recover), or give "
+                   "all nodes and run quorate member recover, or give "
                    "the broker an empty disk."));
 }
 

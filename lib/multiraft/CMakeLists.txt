@@ -8,5 +8,5 @@ quorate_room(multiraft
   COLD_SOURCES groups/group_catalog.cc groups/group_moves.cc groups/group_snapshots.cc groups/leader_balancer.cc
           log/log_salvage.cc quorum_host.cc budgets/sparing_files.cc health/host_health.cc groups/host_roll.cc
           health/refill.cc groups/leader_search.cc health/checkup.cc health/congestion.cc
-          queued_log_sink.cc health/sickness.cc
+          queued_log_sink.cc health/sickness.cc stopped_host.cc
   DEPENDS quorate::member)

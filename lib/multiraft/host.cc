@@ -249,6 +249,10 @@ absl::Status Host::CompleteOptions(const Definition& definition, QuorumOptions* 
   }
   if (definition.origin == Definition::Origin::kFounder) {
     options->initial_voters = definition.voters;
+    // A restore defines its sole founder while the host is stopped, and doesn't know its address.
+    for (Voter& voter : options->initial_voters) {
+      if (voter.endpoints.empty()) voter.endpoints = {links_.own_address()};
+    }
     return absl::OkStatus();
   }
   // A replica that was invited knows one member of its group. Any other must ask every host.

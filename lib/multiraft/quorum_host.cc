@@ -111,6 +111,15 @@ class ThreadedHost final : public QuorumHost {
         "the option http failed", [&] { return Keep(http(parts)); }, Reason::kInvalidArgument);
   }
 
+  // Before the port opens.
+  absl::Status StartAdmin(MemberService::Parts parts, const MemberService::Factory& admin) {
+    if (admin == nullptr) return absl::OkStatus();
+    parts.host = this;
+    parts.port = listener_;
+    return quorum::Guarded(
+        "the option admin failed", [&] { return Keep(admin(parts)); }, Reason::kInvalidArgument);
+  }
+
   absl::Status CreateGroups(absl::Span<const ClusterId> groups, std::vector<Voter> voters,
                             uint32_t generation) override {
     return AwaitDisk([&](Done done) { host_->CreateGroups(groups, std::move(voters), generation, std::move(done)); });
@@ -157,6 +166,24 @@ class ThreadedHost final : public QuorumHost {
   absl::Status RecoverGroup(ClusterId group, bool accept_loss) override {
     if (absl::Status synced = Sync(); !synced.ok()) return synced;
     return AwaitDisk([&](Done done) { host_->catalog().Recover(group, accept_loss, std::move(done)); });
+  }
+
+  [[nodiscard]] std::optional<QuorumDescription> DescribeGroup(ClusterId group) const override {
+    const std::shared_ptr<GroupPort> port = host_->FindPort(group);
+    return port == nullptr ? std::nullopt : port->Describe();
+  }
+
+  void BackUpGroup(ClusterId group, const std::string& directory, absl::Duration timeout,
+                   absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) override {
+    bool is_open = false;
+    if (const std::shared_ptr<GroupPort> port = host_->FindPort(group)) {
+      port->WithEngine([&](quorum::Engine& engine) {
+        is_open = true;
+        engine.Backup(directory, timeout, std::exchange(done, nullptr));
+      });
+    }
+    if (is_open || !done) return;
+    std::move(done)(MakeError(Reason::kNoLeader, Outcome::kNotApplied, "the group isn't open on this host"));
   }
 
   [[nodiscard]] HostDescription Describe() const override { return host_->Describe(); }
@@ -245,6 +272,14 @@ class ThreadedHost final : public QuorumHost {
   std::vector<std::unique_ptr<MemberService>> services_ QUORATE_GUARDED_BY(services_mutex_);
 };
 
+// A host that chooses its peers must not take commands from everybody else.
+MemberAuthorizer AuthorizerOfCommands(const QuorumHostOptions& options) {
+  if (options.authorize_admin != nullptr || options.authorize_peer == nullptr) return options.authorize_admin;
+  return [authorize_peer = options.authorize_peer](const MemberAccess& access) {
+    return authorize_peer({.principal = std::string(access.principal)}).ok();
+  };
+}
+
 absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions options) {
   const auto around = std::make_shared<Surroundings>();
   Host::Parts parts{.keep = around, .random = SystemRandom()};
@@ -264,6 +299,10 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   if (options.tls.has_value()) port.tls = std::move(options.tls);
   status = service::SecurePort(&port, parts.members.size() > 1, options.authorize_peer != nullptr);
   if (!status.ok()) return status;
+  if (options.authorize_admin != nullptr && !port.tls.has_value()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "authorize_admin needs tls, because callers have no principal without it");
+  }
   const Endpoint own = std::ranges::find(parts.members, ReplicaKey{options.id}, &Voter::key)->endpoints.front();
   service::CompleteBind(own, &port.bind);
   const std::optional<HealthProblem> misplaced = service::FindListenProblem(port.bind, options.id, parts.members);
@@ -274,6 +313,11 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
       .tls = port.tls,
       .log_sink = options.log_sink,
       .executors = port.executors == nullptr ? ThreadExecutorFactory() : port.executors};
+  const MemberService::Factory admin = std::move(options.admin);
+  MemberService::Parts for_admin = for_services;
+  for_admin.authorize = AuthorizerOfCommands(options);
+  for_admin.files = storage.files;
+  for_admin.directory = storage.files->AbsolutePath(storage.path).value_or(storage.path);
 
   absl::StatusOr<std::unique_ptr<TcpListener>> made = TcpListener::Create(std::move(port));
   if (!made.ok()) return made.status();
@@ -297,6 +341,7 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   if (!host.ok()) return host.status();
   auto threaded = std::make_unique<ThreadedHost>(*std::move(host), listener, std::move(logs));
   if (misplaced.has_value()) threaded->RaiseHealthProblem(*misplaced);
+  if (absl::Status started = threaded->StartAdmin(for_admin, admin); !started.ok()) return started;
   if (absl::Status started = listener->Start(); !started.ok()) return started;
   if (absl::Status started = threaded->StartServices(for_services, http, dialled); !started.ok()) return started;
   return std::unique_ptr<QuorumHost>(std::move(threaded));

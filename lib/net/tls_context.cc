@@ -246,16 +246,18 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   if (const std::string why = WhyNotValidNow(next); !why.empty()) return BadTlsOptions(absl::StrCat(what, why));
   if (previous == nullptr) return absl::OkStatus();
   if (!options.allow_subject_changes && SubjectOf(previous) != SubjectOf(next)) {
-    return BadTlsOptions(
-        absl::StrCat(what, "has another subject than the current certificate '", ShownSubject(SubjectOf(previous)),
-                     "': if that is intended, restart, or set allow_subject_changes (ssl.allow.dn.changes)"));
+    return BadTlsOptions(absl::StrCat(
+        what, "has another subject than the current certificate '", ShownSubject(SubjectOf(previous)),
+        "': correct the file before any restart, which would load it. Only if that is intended, restart, or set "
+        "allow_subject_changes (in a properties file, ssl.allow.dn.changes)"));
   }
   const std::set<std::string> before = AlternativeNamesOf(previous);
   const std::set<std::string> after = AlternativeNamesOf(next);
   if (!options.allow_name_changes && !std::includes(after.begin(), after.end(), before.begin(), before.end())) {
     return BadTlsOptions(absl::StrCat(what,
-                                      "lacks a host name that the old certificate has: if that is intended, restart, "
-                                      "or set allow_name_changes (ssl.allow.san.changes)"));
+                                      "lacks a host name that the old certificate has: correct the file before any "
+                                      "restart, which would load it. Only if that is intended, restart, or set "
+                                      "allow_name_changes (in a properties file, ssl.allow.san.changes)"));
   }
   return absl::OkStatus();
 }

@@ -38,11 +38,11 @@ endif()
 quorate_room(node
   SOURCES record_access.cc
   COLD_SOURCES kafka_node.cc kafka_plane.cc log_dirs.cc record_settings.cc ../broker/oauth/node_tokens.cc
-          former_log_dirs.cc lost_metadata.cc lost_replicas.cc partial_copies.cc
+          former_broker.cc former_log_dirs.cc lost_metadata.cc lost_replicas.cc partial_copies.cc
           ../broker/reports/disk_report.cc
           ../broker/reports/journal_logs.cc transfer/import_checks.cc transfer/partition_export.cc
           transfer/partition_import.cc transfer/replica_importer.cc transfer/stopped_node.cc
-          transfer/stored_metadata.cc
+          transfer/stored_metadata.cc transfer/node_backup.cc
   DEPENDS quorate::broker quorate::client quorate::cluster quorate::grpc quorate::kafka quorate::oauth)
 
 # test_cluster: a library of its own, so that the linker leaves it out of programs that don't use TestCluster.

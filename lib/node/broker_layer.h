@@ -95,6 +95,8 @@ class BrokerLayer {
   virtual absl::Status StartTokens(NodeOptions* options, const NodeDependencies& dependencies) = 0;
   virtual absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files) = 0;
   virtual absl::Status CheckPartitionsHaveMetadata(const NodeOptions& options, FileSystem* files) = 0;
+  virtual absl::Status CheckLeavesNoReplicas(const NodeOptions& options,
+                                             FileSystem* files) = 0;  // node/former_broker.h
 
   // ---- While it exists
   virtual void Attach(NodeForClients node) = 0;

@@ -14,6 +14,7 @@
 #include "config/property_defaults.h"
 #include "metadata/default_replicas.h"
 #include "metadata/deleted_topics_section.h"
+#include "metadata/expired_certificate.h"
 #include "metadata/former_epoch.h"
 #include "metadata/hosting.h"
 #include "metadata/min_isr.h"
@@ -27,8 +28,6 @@
 
 namespace quorate::node {
 namespace {
-
-constexpr absl::string_view kBrokerEpochName = "broker-epoch";
 
 // A missing or damaged file only costs the wait for the former session.
 std::optional<BrokerEpoch> ReadBrokerEpoch(FileSystem* files, const std::string& directory) {
@@ -214,6 +213,15 @@ void BrokerRole::OnControllerChanged(NodeId leader) {
   lifecycle_->OnControllerChanged();
   if (records_ != nullptr) records_->OnControllerChanged();
   if (parts_.shards != nullptr) parts_.shards->OnControllerChanged();
+}
+
+void BrokerRole::SetCertificateExpired(const std::string& listener, bool expired) {
+  if (expired && !options_.IsControllerListener(listener)) expired_listeners_.insert(listener);
+  if (!expired) expired_listeners_.erase(listener);
+  std::vector<FeatureRange> features;
+  if (!expired_listeners_.empty() && parts_.requests->Image()->quorate_version() >= kQuorateVersionSafeDefaults)
+    features.push_back({std::string(metadata::kExpiredCertificateFeature), 0, 1});
+  lifecycle_->SetPassingFeatures(std::move(features));
 }
 
 void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {

@@ -13,6 +13,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -29,6 +31,9 @@
 #include "quorate/node.h"
 
 namespace quorate::node {
+
+// In the metadata directory of a node that has registered as a broker.
+inline constexpr absl::string_view kBrokerEpochName = "broker-epoch";
 
 class BrokerRole {
  public:
@@ -53,6 +58,8 @@ class BrokerRole {
   // No part of the broker sees an image below kQuorateVersionMin.
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnControllerChanged(NodeId leader);  // kNoNode if none is known
+  // Call it regularly for each listener with TLS, from one thread.
+  void SetCertificateExpired(const std::string& listener, bool expired);
   // Flushes the in-process producers, and lets the consumers leave their groups. Blocks for a part of `timeout`.
   void StopClients(absl::Duration timeout);
   // Lets the consumers leave first. Also waits for the application's data plane to release what has moved.
@@ -81,7 +88,8 @@ class BrokerRole {
   RoomReporter room_reporter_{PartsForRoomReporter()};
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<BrokerProbes> probes_;
-  std::optional<MetadataDelta> withheld_;  // of the images that haven't been shown; used only by OnMetadata
+  std::optional<MetadataDelta> withheld_;    // of the images that haven't been shown; used only by OnMetadata
+  std::set<std::string> expired_listeners_;  // used only by SetCertificateExpired
   // The next two members are used only on Parts::executor. `leaves_because_` is the cause that was passed to
   // LeaveBecause.
   absl::Status leaves_because_;

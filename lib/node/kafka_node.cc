@@ -16,6 +16,7 @@
 #include "metadata/deleted_topics_section.h"
 #include "metadata/hosting.h"
 #include "node/declared_topics.h"
+#include "node/former_broker.h"
 #include "node/kafka_plane.h"
 #include "node/networks.h"
 #include "node/open_node.h"
@@ -96,6 +97,9 @@ class KafkaLayer final : public BrokerLayer {
   }
   absl::Status CheckPartitionsHaveMetadata(const NodeOptions& options, FileSystem* files) override {
     return node::CheckPartitionsHaveMetadata(options, files);
+  }
+  absl::Status CheckLeavesNoReplicas(const NodeOptions& options, FileSystem* files) override {
+    return node::CheckLeavesNoReplicas(options, files);
   }
 
   void Attach(NodeForClients node) override {

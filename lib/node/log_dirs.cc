@@ -382,8 +382,8 @@ absl::Status CheckLeaderEpochs(NodeId self, const std::vector<journal::KnownPart
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
                      absl::StrCat("the log of ", log.topic, "-", log.key.partition, " has leader epoch ",
                                   log.newest_epoch.value(), ", but the metadata is only at epoch ", info->leader_epoch,
-                                  ", so it is older than the records. Stop all nodes and run quorate storage "
-                                  "recover-quorum, or give this broker an empty disk"));
+                                  ", so it is older than the records. Stop all nodes and run quorate member "
+                                  "recover, or give this broker an empty disk"));
   }
   return absl::OkStatus();
 }

@@ -245,8 +245,10 @@ absl::StatusOr<std::unique_ptr<Node>> node::OpenNode(NodeOptions options, NodeDe
       if (absl::Status announced = AnnounceMemberLog(options, dependencies); !announced.ok()) return announced;
       if (absl::Status formatted = node::FormatIfEmpty(options, dependencies); !formatted.ok()) return formatted;
     }
-    if (options.is_controller && layer != nullptr)
+    if (options.is_controller && layer != nullptr) {
+      if (absl::Status left = layer->CheckLeavesNoReplicas(options, dependencies.files); !left.ok()) return left;
       has_metadata = layer->CheckPartitionsHaveMetadata(options, dependencies.files);
+    }
   }
   if (!has_metadata.ok()) {
     dependencies.log_sink->Write(LogLevel::kWarning, "node",

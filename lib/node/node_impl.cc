@@ -300,7 +300,10 @@ NodeHealth::Sources NodeImpl::SourcesForHealth() {
 Monitor::Sources NodeImpl::SourcesForMonitor() {
   Monitor::Sources sources{.node = this, .access = &access_, .health = &health_};
   sources.on_certificate = [this](const std::string& listener, bool expired) {
-    UseEngine([&](quorum::Engine& engine) { YieldIfExpired(options_, dependencies_, engine, listener, expired); });
+    UseEngine([&](quorum::Engine& engine) {
+      YieldIfExpired(options_, dependencies_, engine, listener, expired);
+      if (broker_ != nullptr) broker_->SetCertificateExpired(listener, expired);
+    });
   };
   sources.disks = [this] {
     std::vector<http::DiskFacts> disks;

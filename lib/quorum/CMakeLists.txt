@@ -4,7 +4,7 @@ quorate_room(quorum
     snapshot_worker.cc watchers.cc
     admin/comparison/comparisons.cc admin/comparison/digest_taker.cc admin/comparison/replica_comparison.cc
     admin/comparison/soundness.cc
-    admin/health/description.cc admin/health/health.cc admin/health/invariants.cc admin/health/observed_problems.cc
+    admin/health/description.cc admin/health/health.cc admin/health/shared_ids.cc admin/health/invariants.cc admin/health/observed_problems.cc
     admin/membership/member_survey.cc admin/membership/voter_plan.cc admin/membership/wanted_voters.cc
     admin/versions/host_version.cc admin/versions/voter_programs.cc
     context/disk_room.cc context/engine_context.cc context/host_intake.cc context/host_turns.cc

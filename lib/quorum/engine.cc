@@ -661,6 +661,7 @@ void Engine::OnTimer() {
   feed_.WatchApply();
   peers_.AgreeOnHostVersion();
   calls_.OnTime(now);
+  if (context_.fault.ok()) shared_ids_.OnTime(now);
   if (takes_member_calls_ && context_.fault.ok()) {
     clocks_.OnTime(now);
     wanted_voters_.OnTime(now);

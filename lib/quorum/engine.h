@@ -34,6 +34,7 @@
 #include "quorum/admin/comparison/routine_comparisons.h"
 #include "quorum/admin/comparison/soundness.h"
 #include "quorum/admin/health/health.h"
+#include "quorum/admin/health/shared_ids.h"
 #include "quorum/admin/membership/member_survey.h"
 #include "quorum/admin/membership/roll_call.h"
 #include "quorum/admin/membership/wanted_voters.h"
@@ -154,6 +155,11 @@ class Engine final {
   void RevokeViews(const absl::Status& cause) {
     context_.RunUnlessStopped([this, cause] { context_.sink->RevokeViews(cause); });
   }
+  // As CommitSink::Backup.
+  void Backup(const std::string& directory, absl::Duration timeout,
+              absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) {
+    context_.sink->Backup(directory, timeout, std::move(done));
+  }
   // SnapshotDriver::ShortenLog.
   bool ShortenLog(std::shared_ptr<void> until_done, bool is_urgent);
 
@@ -248,6 +254,7 @@ class Engine final {
   PeerLinks peers_{context_, side_};
   LevelGate level_gate_{context_, peers_};
   Health health_{context_, peers_};
+  SharedIds shared_ids_{context_};
   MemberSurvey survey_{context_};
   RollCall roll_call_{context_, peers_, side_};
   LogDriver log_{context_, [this](LogPosition start) {

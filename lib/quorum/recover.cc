@@ -165,9 +165,8 @@ std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
     if (survey.loss_accepted && parts_.repairs != nullptr) {
       return MakeError(
           Reason::kRefused, Outcome::kNotApplied,
-          "an operator has accepted the loss of damaged records, so this node starts only after a recovery: run "
-          "quorate storage recover-quorum (for a member: quorate member recover) with --execute or --rejoin, or call "
-          "FormNewQuorum or RejoinQuorum");
+          "an operator has accepted the loss of records, or has restored a copy, so this node starts only after a "
+          "recovery: run quorate member recover on its directory, with --execute or --rejoin");
     }
     if (lacks_prefix()) {
       AddPrefixGap();

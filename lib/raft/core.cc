@@ -379,8 +379,7 @@ bool CoreImpl::HaltIfLeftBehind(const Message& message) {
                                " of a quorum that was formed anew after a lost majority. This log is unchanged",
                                state_.config.links_are_monitored
                                    ? ""
-                                   : ". To discard it and join, run quorate storage recover-quorum --rejoin (for a "
-                                     "member: quorate member recover), or call RejoinQuorum"));
+                                   : ". To discard it and join, run quorate member recover DIR --rejoin EPOCH"));
   return true;
 }
 

@@ -174,8 +174,8 @@ std::string FoundingSurvey::Describe() const {
   }
   if (OnlyJoins()) {
     return "it is empty, and its setting 'founding' says never to found a quorum: check the path of its directory, or "
-           "start the nodes that have the records. Only a quorum that has never had any needs one start "
-           "without that setting";
+           "start the nodes that have the records. Allowing a founding would begin an empty quorum, so do that only "
+           "if it has never had any";
   }
   if (silent.empty()) return "";
   if (state_.is_restoring()) {

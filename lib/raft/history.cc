@@ -369,16 +369,13 @@ std::string History::DescribeConflict() const {
   if (OriginOf(state_.history()) != HistoryOrigin::kRecovered && std::ranges::all_of(conflicts_, is_recovered)) {
     return absl::StrCat("node ", self, " has missed a recovery: ", absl::StrJoin(others, " and "),
                         ". It keeps its files",
-                        advises ? ". To discard its log and join, run quorate storage recover-quorum --rejoin (for a "
-                                  "member: quorate member recover), or call RejoinQuorum"
-                                : "");
+                        advises ? ". To discard its log and join, run quorate member recover DIR --rejoin EPOCH" : "");
   }
   return absl::StrCat("this cluster id was founded more than once: node ", self, " has ",
                       NameOfHistory(state_.history()), ", but ", absl::StrJoin(others, " and "),
                       ". Each keeps its files",
                       advises ? ". Choose one history, stop the other nodes and move their directories away. "
-                                "If the chosen one lacks a majority, run quorate storage recover-quorum on it (for a "
-                                "member: quorate member recover), or call FormNewQuorum"
+                                "If the chosen one lacks a majority, run quorate member recover on it"
                               : "");
 }
 
@@ -392,8 +389,7 @@ std::string History::DescribeBlankVoters() const {
   if (state_.LeaderForPeers().id != kNoNode || !conflicts_.empty() || (!exists && state_.log_is_empty())) return "";
   const absl::string_view recover = state_.config.links_are_monitored
                                         ? "recover it from a replica that has the records"
-                                        : "run quorate storage recover-quorum on a node that has the records (for a "
-                                          "member: quorate member recover), or call FormNewQuorum";
+                                        : "run quorate member recover on a node that has the records";
   if (state_.stored.blank && voters.size() == 1) {
     return absl::StrCat(
         "it started empty, and waits for the leader of the quorum that exists. If that quorum has lost its voters' "
@@ -414,11 +410,10 @@ std::string History::DescribeBlankVoters() const {
   const size_t majority = MajorityOf(voters.size());
   if (exists &&
       (blank.size() >= BlankVotersThatBlock(voters) || (replaced > 0 && voters.size() - blank.size() < majority))) {
-    return absl::StrCat(
-        "too many voters (", who,
-        ") started empty although the quorum exists, so committed records may be lost: check that their volumes are "
-        "mounted, bring their disks back, or ",
-        recover);
+    return absl::StrCat(kTooManyEmptyVoters, " (", who,
+                        ") started empty although the quorum exists: check that their volumes are mounted. Only if "
+                        "their disks are lost for good, and committed records may be lost, ",
+                        recover);
   }
   return absl::StrCat(who,
                       " started empty after the founding, which looks like a lost disk, and can't complete a "

@@ -21,6 +21,9 @@ namespace quorate::raft {
 inline bool HasHistory(const Standing& replica) { return replica.bound || replica.has_data; }
 inline bool KnowsOfHistory(const Standing& replica) { return HasHistory(replica) || replica.heard_of_history; }
 
+// Begins the text of History::DescribeBlankVoters if no election can succeed any more.
+inline constexpr char kTooManyEmptyVoters[] = "too many voters";
+
 class History {
  public:
   History(CoreState& state, Roles& roles) : state_(state), roles_(roles) {}

@@ -123,17 +123,17 @@ std::string Joining::DescribeWait() const {
                         "add-controller, or RemoveVoter and AddVoter)");
   }
   if (IsClosedTo(state_.config.self.id)) {
-    return "isn't among the members that were set, so it only observes: add it (SetMembers or AddVoter), or stop it if "
-           "it is retired";
+    return "isn't among the members that were set, so it only observes: add it (quorate member set, or SetMembers), or "
+           "stop it if it is retired";
   }
   if (seat() == Seat::kRemoved) {
     return absl::StrCat("is configured as a voter, but its directory ", state_.config.self.directory.ToString(),
-                        " was removed from the voter set, so it only observes: add it (quorate metadata-quorum "
-                        "add-controller, or AddVoter), or stop it if it is retired");
+                        " was removed from the voter set, so it only observes: add it (quorate member set, or "
+                        "AddVoter), or stop it if it is retired");
   }
-  return "is configured as a voter, but isn't in the voter set, so it only observes: add it (quorate "
-         "metadata-quorum add-controller, or AddVoter), or restart the voters with the same list if they have a static "
-         "one, or stop it if it is retired";
+  return "is configured as a voter, but isn't in the voter set, so it only observes: add it (quorate member set, "
+         "or AddVoter), or restart the voters with the same list if they have a static one, or stop it if it is "
+         "retired";
 }
 
 void Joining::UpdateWish() {

@@ -201,14 +201,12 @@ absl::StatusOr<LogSurvey> FileLogRepair::Survey(absl::FunctionRef<absl::Status(c
   if (!log.ok()) return log.status();
   const auto lost_end = LoadLostEnd(place_.files, place_.directory, place_.directory_id);
   if (!lost_end.ok()) return lost_end.status();
-  LogSurvey survey{
-      .begin = log->checkpoint.log_start.end,
-      .start_epoch = log->checkpoint.log_start.epoch,
-      .lost_end = *lost_end,
-      .loss_accepted = log->loss_accepted,
-      .how_to_accept_loss = absl::StrCat(
-          "create the file ", JoinPath(place_.directory, kAcceptLossName),
-          ", and run quorate storage recover-quorum (for a member: quorate member recover) or call FormNewQuorum")};
+  LogSurvey survey{.begin = log->checkpoint.log_start.end,
+                   .start_epoch = log->checkpoint.log_start.epoch,
+                   .lost_end = *lost_end,
+                   .loss_accepted = log->loss_accepted,
+                   .how_to_accept_loss = absl::StrCat("create the file ", JoinPath(place_.directory, kAcceptLossName),
+                                                      ", and run quorate member recover ", place_.directory)};
   std::optional<ChainEnd> chain;
   for (size_t index = 0; index < log->bases.size(); ++index) {
     absl::StatusOr<SegmentMap> map = log->Map(index);

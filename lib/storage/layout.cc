@@ -38,8 +38,8 @@ absl::Status CorruptionError(absl::string_view path, absl::string_view what) {
       Reason::kCorruption, Outcome::kNotApplied,
       absl::StrCat(path, ": ", what,
                    ". Nothing was changed. Remedy: check the disk, keep this directory for inspection, "
-                   "format a new one (`quorate storage format`; it gets a new directory id) and let the "
-                   "node join again as a new replica. If no other node has the data, restore a backup instead"));
+                   "and start the node on an empty one, so that it joins again as a new replica. Only quorate server "
+                   "needs you to format a new one. If no other node has the data, restore a backup instead"));
 }
 
 absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path, uint64_t size_max) {

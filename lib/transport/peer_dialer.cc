@@ -14,6 +14,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
 #include "base/threads.h"
 #include "base/utf8.h"
 #include "base/voter_check.h"
@@ -227,6 +228,7 @@ Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* w
 Instant PeerDialer::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
   using Lookup = Link::Lookup;
   link->refusal_backoff = absl::InfiniteDuration();
+  link->round_refusal = absl::OkStatus();
   if (net::Names::IsAddress(link->endpoint.host)) {
     link->addresses.Begin({link->endpoint.host});
     return now;
@@ -329,6 +331,14 @@ bool PeerDialer::ReportLost(NodeId peer, Link* link) {
   return true;
 }
 
+// A name's other addresses, at which nothing listens, must not hide the one that has refused.
+void PeerDialer::NoteFailedAttempt(NodeId peer, Link* link, const absl::Status& refusal) {
+  link->round_refusal.Update(refusal);
+  if (link->addresses.HasNext() || link->refusal == link->round_refusal) return;
+  link->refusal = link->round_refusal;
+  reports_.push_back({peer, /*connected=*/false, link->refusal});
+}
+
 void PeerDialer::DeliverReports() {
   std::unique_lock<std::mutex> lock(mutex_);
   if (reporting_) return;  // another call is already in the loop below, and will deliver the new reports too
@@ -337,7 +347,9 @@ void PeerDialer::DeliverReports() {
     const Report report = reports_.front();
     reports_.pop_front();
     lock.unlock();
-    if (report.connected) {
+    if (report.refusal.has_value()) {
+      context_.handler->OnPeerRefused(report.peer, *report.refusal);
+    } else if (report.connected) {
       context_.handler->OnPeerConnected(report.peer);
     } else {
       context_.handler->OnPeerDisconnected(report.peer);
@@ -365,6 +377,7 @@ void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) 
     Link* link = FindLink(stream);
     if (link == nullptr || stopping_) return;
     link->up = true;
+    link->refusal = link->round_refusal = absl::OkStatus();
     link->leads_to = remote.id;
     link->up_since = net::MonotonicNow();
     link->addresses.Reset();
@@ -389,6 +402,7 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
   bool reported = false;
   bool was_up = false;
   bool is_refusal = IsRefusal(why);
+  const bool is_answer = !met_ourselves && (is_refusal || !RemedyForHandshake(why.message()).empty());
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     Link* link = FindLink(stream);
@@ -400,6 +414,7 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
       // The peer counts as unreachable only after all its addresses have failed.
       if (!was_up && !link->addresses.HasNext()) link->unreachable = true;
       if (was_up || link->unreachable) reported = ReportLost(peer, link);
+      if (!was_up) NoteFailedAttempt(peer, link, is_answer ? why : absl::OkStatus());
       UpdateDetours();
     }
   }

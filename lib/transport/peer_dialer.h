@@ -40,6 +40,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -139,6 +140,8 @@ class PeerDialer {
 
     std::shared_ptr<OutboundStream> stream;  // null while waiting
     bool was_unanswered = false;             // as OutboundStream::unanswered, of the last attempt
+    absl::Status refusal;                    // as the handler knows it
+    absl::Status round_refusal;              // by any address of the present round
     bool up = false;
     NodeId leads_to = kNoNode;  // the node at the remote end, while up
     bool unreachable = false;   // the last round ended without a connection
@@ -155,6 +158,7 @@ class PeerDialer {
   struct Report {
     NodeId peer;
     bool connected = false;
+    std::optional<absl::Status> refusal = {};  // set for OnPeerRefused
   };
   // The work that the dialer's thread does after it has released mutex_.
   struct Work {
@@ -185,6 +189,7 @@ class PeerDialer {
 
   // The next three methods add reports for the handler to the queue. They need mutex_ held.
   void QueueReport(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
+  void NoteFailedAttempt(NodeId peer, Link* link, const absl::Status& refusal);
   // Returns false, and reports nothing, if a detour still reaches the peer or if the loss was already reported.
   bool ReportLost(NodeId peer, Link* link);
   void UpdateDetours();

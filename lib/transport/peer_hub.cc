@@ -176,6 +176,13 @@ absl::Status PeerHub::OnInboundHello(const Hello& hello, const PeerIntroduction&
   if (refusal.ok()) refusal = context_.handler->OnIntroduction(peer);
   if (!refusal.ok()) {
     NoteRefusal(peer, absl::StrCat(peer.peer.id.value()), refusal.message());
+    const TransportIdentity& self = context_.identity;
+    if (hello.who.cluster_id == self.cluster_id && hello.who.self.id == self.self.id) {
+      context_.handler->OnPeerRefused(self.self.id,
+                                      MakeError(Reason::kWrongReplica, Outcome::kNotApplied,
+                                                absl::StrCat("another process, which connects from ", peer.address,
+                                                             ", also uses the id ", self.self.id.value())));
+    }
     return refusal;
   }
   dialer_.OnPeerAlive(hello.who.self.id);

@@ -103,7 +103,7 @@ TEST_CASE("a broker with an epoch that the log lacks is refused until a recovery
   RestoredCluster c;
   const absl::Status refused = c.RegisterAfter(1, BrokerEpoch(500));
   CHECK(KafkaErrorOf(refused) == kInvalidRegistration);
-  CHECK_THAT(std::string(refused.message()), matchers::Contains("recover-quorum"));
+  CHECK_THAT(std::string(refused.message()), matchers::Contains("quorate member recover"));
   REQUIRE(c.Recover(400'000).ok());
   CHECK(c.RegisterAfter(1, BrokerEpoch(500)).ok());
 

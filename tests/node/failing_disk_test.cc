@@ -129,7 +129,7 @@ TEST_CASE("A broker keeps its metadata when its sole controller was formatted ag
   }
   if (broker_runs) {
     // The controller has heard of the broker's history in time, so it founds no other.
-    CHECK(absl::StrContains(cluster.At(1).node->DescribeQuorum().not_ready, "recover-quorum"));
+    CHECK(absl::StrContains(cluster.At(1).node->DescribeQuorum().not_ready, "quorate member recover"));
     CHECK(cluster.Image(1)->FindBroker(NodeId(1)) == nullptr);
     CHECK(cluster.Partition(2, "old", 0).has_value());
     return;

@@ -259,7 +259,7 @@ TEST_CASE("A broker whose records are newer than the metadata halts, and serves 
     REQUIRE(c.Start(1) == absl::OkStatus());
     REQUIRE(c.Await([&] { return !c.At(1).fault.ok(); }, absl::Minutes(2)));
     CHECK_THAT(std::string(c.At(1).fault.message()),
-               matchers::Contains("recover-quorum") &&
+               matchers::Contains("quorate member recover") &&
                    matchers::Contains(flush == DataFlush::kNone ? "leader epoch" : "broker epoch"));
     c.Crash(1);
   }

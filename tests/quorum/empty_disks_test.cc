@@ -133,7 +133,7 @@ TEST_CASE("An empty majority that has heard of a survivor never founds, and name
   for (const int id : {2, 3}) cluster.Wipe(id, keeps_directory_id);
   cluster.Run({1, 2, 3});
   CHECK(cluster.StaysLeaderless());
-  for (int id = 1; id <= 3; ++id) CHECK_THAT(cluster.Of(id).not_ready, Contains("recover-quorum"));
+  for (int id = 1; id <= 3; ++id) CHECK_THAT(cluster.Of(id).not_ready, Contains("quorate member recover"));
   const HistoryId parent = cluster.Of(1).history;
   cluster.CrashAll();
   cluster.Run({2, 3});
@@ -365,7 +365,7 @@ TEST_CASE("Members that each list only themselves as voters don't pass for one h
     cluster.Run({1});
     REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"7"}).ok());
     cluster.Run({2});
-    CHECK(cluster.Await([&] { return absl::StrContains(cluster.Of(2).not_ready, "add-controller"); }));
+    CHECK(cluster.Await([&] { return absl::StrContains(cluster.Of(2).not_ready, "quorate member set"); }));
     CHECK(cluster.AddVoter(1, 2).ok());
     CHECK(cluster.AwaitReady(2));
   }

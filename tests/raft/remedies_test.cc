@@ -46,13 +46,13 @@ TEST_CASE("Only a single quorum's messages name its commands", "[raft]") {
     CHECK(absl::StrContains(message, command) == (protocol == TestedProtocol::kMember));
   };
   SECTION("another history") {
-    check(ConflictAfterProbe(protocol, HistoryOrigin::kFounded), "founded more than once", "recover-quorum");
-    check(ConflictAfterProbe(protocol, HistoryOrigin::kRecovered), "keeps its files", "recover-quorum");
+    check(ConflictAfterProbe(protocol, HistoryOrigin::kFounded), "founded more than once", "quorate member recover");
+    check(ConflictAfterProbe(protocol, HistoryOrigin::kRecovered), "keeps its files", "quorate member recover");
   }
   SECTION("left behind") {
     OneCore replica = BoundReplica(protocol);
     replica.Request(2, BeginEpochRequest{Epoch(kRecoveryEpochGap), {OneCore::Address(2)}});
-    check(std::string(replica.halt.value().message()), "left behind", "recover-quorum");
+    check(std::string(replica.halt.value().message()), "left behind", "quorate member recover");
   }
   SECTION("most disks are lost") {
     OneCore replica = BoundReplica(protocol);
@@ -61,7 +61,7 @@ TEST_CASE("Only a single quorum's messages name its commands", "[raft]") {
       probe.standing = {.blank = true};
       replica.Receive(probe);
     }
-    check(replica.core->missing_records(), "too many voters", "recover-quorum");
+    check(replica.core->missing_records(), "too many voters", "quorate member recover");
   }
   SECTION("a new disk") {
     OneCoreSetup setup = WithSnapshot();

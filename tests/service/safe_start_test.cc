@@ -305,7 +305,8 @@ TEST_CASE("Two empty members found no quorum, whether the third is silent or has
   CheckError(members.member(2).WaitUntilReady(kSeveralElections), Reason::kDeadlineExceeded, "member 2 isn't ready");
   members.Start(1, members.Safe(1));
   const auto names_the_remedy = [&] {
-    return absl::StrContains(members.member(1).WaitUntilReady(absl::Milliseconds(50)).message(), "recover-quorum");
+    return absl::StrContains(members.member(1).WaitUntilReady(absl::Milliseconds(50)).message(),
+                             "quorate member recover");
   };
   CHECK(testing::WaitUntil(names_the_remedy, kPatience));
   CHECK(members.node(1).Describe().log_end >= end);

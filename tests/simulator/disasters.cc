@@ -358,7 +358,7 @@ class Disasters {
         if (now.role == ReplicaRole::kLeader && now.history != history_ && now.history_conflict.empty()) return false;
       }
       return !needs_recovery || IsHealthy() || std::ranges::any_of(survivors, [&](int i) {
-        return absl::StrContains(Describe(i).not_ready, "recover-quorum");
+        return absl::StrContains(Describe(i).not_ready, "quorate member recover");
       });
     };
     if (!RunUntil(is_advised, kSelfHealingMax))

@@ -131,7 +131,8 @@ std::vector<Ban> Bans() {
         "lib/cli/server/health_command.cc", "lib/cluster/health/monitor/check_health.cc",
         "lib/cluster/sharded_state/admin/topic_backup.cc", "lib/cluster/sharded_state/admin/partition_comparison.cc",
         "lib/cluster/client/cluster_client.cc", "examples/replicated_sqlite/client.cc",
-        "tests/processes/replicated_kv/demonstration.cc", "examples/coordination/",
+        "lib/broker/quorum_admin/command_client.cc", "tests/processes/replicated_kv/demonstration.cc",
+        "examples/coordination/",
         // These block their caller, and poll a state whose changes nothing announces.
         "lib/multiraft/quorum_host.cc", "lib/node/cluster_member.cc", "lib/service/member/quorum_member.cc",
         "lib/service/member/run_until_signalled.cc", "lib/node/test_cluster/test_cluster.cc",

@@ -17,7 +17,7 @@
 namespace quorate {
 namespace {
 
-// Reads what service/status/status_server.cc writes.
+// Reads what service/status/status_server.cc or cluster/health/status_json.cc writes.
 absl::StatusOr<std::vector<HealthProblem>> FetchMemberProblems(const OAuthEndpoint& page) {
   oauth::IssuerClient client(page);
   if (absl::Status usable = client.status(); !usable.ok()) return usable;
@@ -25,17 +25,21 @@ absl::StatusOr<std::vector<HealthProblem>> FetchMemberProblems(const OAuthEndpoi
   if (!document.ok()) return document.status();
   const oauth::Json status = oauth::ParseObject(document->body);
   const std::optional<double> member = oauth::NumberAt(status.get(), "member");
-  const json_t* const listed = json_object_get(status.get(), "problems");
-  if (!member.has_value() || !json_is_array(listed)) {
+  const bool is_node = oauth::NumberAt(status.get(), "node").has_value();
+  if ((!member.has_value() && !is_node) || !json_is_array(json_object_get(status.get(), "problems"))) {
     return absl::UnknownError(absl::StrCat("the response (HTTP ", document->status, ") isn't a member's status"));
   }
+  // A node reports on its whole cluster, so its problems say themselves where they are.
+  const std::string where = is_node ? "" : absl::StrCat("member ", *member, ": ");
   std::vector<HealthProblem> problems;
-  for (size_t i = 0; i < json_array_size(listed); ++i) {
-    const auto field = [&](const char* name) { return std::string(oauth::TextAt(json_array_get(listed, i), name)); };
-    problems.push_back(
-        QuoteProblem(absl::StrCat("member ", *member, ": "), {field("kind"), field("message"), field("remedy")}));
-    for (const HealthSeverity severity : {HealthSeverity::kNotice, HealthSeverity::kWarning}) {
-      if (field("severity") == ToString(severity)) problems.back().severity = severity;
+  for (const char* const list : {"problems", "notices"}) {
+    const json_t* const listed = json_object_get(status.get(), list);
+    for (size_t i = 0; i < json_array_size(listed); ++i) {
+      const auto field = [&](const char* name) { return std::string(oauth::TextAt(json_array_get(listed, i), name)); };
+      problems.push_back(QuoteProblem(where, {field("kind"), field("message"), field("remedy")}));
+      for (const HealthSeverity severity : {HealthSeverity::kNotice, HealthSeverity::kWarning}) {
+        if (field("severity") == ToString(severity)) problems.back().severity = severity;
+      }
     }
   }
   return problems;
@@ -47,6 +51,7 @@ std::vector<HealthProblem> CheckMembers(const std::vector<std::string>& urls, ab
                                         const TlsOptions& https) {
   std::vector<HealthProblem> problems;
   const auto add = [&problems](const HealthProblem& problem) {
+    if (std::ranges::count(problems, problem.message, &HealthProblem::message) > 0) return;
     const auto is_milder = [&](const HealthProblem& other) { return other.severity < problem.severity; };
     problems.insert(std::find_if(problems.begin(), problems.end(), is_milder), problem);
   };
@@ -59,8 +64,10 @@ std::vector<HealthProblem> CheckMembers(const std::vector<std::string>& urls, ab
     if (found.ok()) {
       std::for_each(found->begin(), found->end(), add);
     } else {
-      add(MakeProblem("unreachable", absl::StrCat("no status from ", url, ": ", found.status().message()),
-                      "Check that the member runs, and that this is the address of its status server"));
+      const absl::string_view remedy = RemedyForHandshake(found.status().message());
+      add(MakeProblem(
+          "unreachable", absl::StrCat("no status from ", url, ": ", found.status().message()),
+          remedy.empty() ? "Check that the member runs, and that this is the address of its status server" : remedy));
     }
   }
   return problems;

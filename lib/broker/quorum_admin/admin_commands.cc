@@ -1,8 +1,10 @@
-// AdminCommands: a QuorumAdmin and the comparison of replicas, under a member's security settings.
+// AdminCommands: the commands of members and hosts, and for a member a QuorumAdmin and the comparison of replicas. All
+// are under their process's security settings.
 #include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/quorum_admin/command_server.h"
 #include "cluster/requests/methods.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/member_service.h"
@@ -13,18 +15,20 @@ namespace quorate {
 namespace {
 
 struct MemberAdmin final : MemberService {
-  explicit MemberAdmin(std::unique_ptr<QuorumAdmin> running) : admin(std::move(running)) {}
+  std::unique_ptr<MemberService> commands;
   std::unique_ptr<QuorumAdmin> admin;
 };
+
+absl::string_view CallerOf(const RpcRequest& call) {
+  return call.principal.empty() ? security::kAnonymous : absl::string_view(call.principal);
+}
 
 bool MayCommand(const MemberAuthorizer& authorize, const RpcRequest& call) {
   using Operation = MemberAccess::Operation;
   if (authorize == nullptr) return true;
-  const absl::string_view caller = call.principal.empty() ? security::kAnonymous : absl::string_view(call.principal);
+  const Operation operation = call.method == requests::kDescribeQuorum ? Operation::kDescribe : Operation::kAdminister;
   // A forwarded command has the principal of the member that has judged it.
-  return authorize(
-             {call.method == requests::kDescribeQuorum ? Operation::kDescribe : Operation::kAdminister, caller}) ||
-         authorize({Operation::kJoin, caller});
+  return authorize({operation, CallerOf(call)}) || authorize({Operation::kJoin, CallerOf(call)});
 }
 
 // A member closes its port before it destroys its node, so the handler may keep the pointer.
@@ -48,8 +52,15 @@ void ServeComparison(const MemberService::Parts& parts) {
 
 MemberService::Factory AdminCommands() {
   return [](const MemberService::Parts& parts) -> absl::StatusOr<std::unique_ptr<MemberService>> {
-    if (parts.make_rpc_client == nullptr)
-      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "AdminCommands serves only a QuorumMember");
+    if (parts.port == nullptr || parts.files == nullptr) {
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                       "AdminCommands serves only a QuorumMember or a QuorumHost, as its option admin");
+    }
+    absl::StatusOr<std::unique_ptr<MemberService>> served = commands::ServeCommands(
+        parts, [authorize = parts.authorize](MemberAccess::Operation operation, const RpcRequest& call) {
+          return authorize == nullptr || authorize({operation, CallerOf(call)});
+        });
+    if (!served.ok() || parts.host != nullptr) return served;
     absl::StatusOr<std::unique_ptr<RpcClient>> rpc = parts.make_rpc_client();
     if (!rpc.ok()) return rpc.status();
     absl::StatusOr<std::unique_ptr<QuorumAdmin>> admin = QuorumAdmin::Create(
@@ -60,7 +71,10 @@ MemberService::Factory AdminCommands() {
          .authorize = [authorize = parts.authorize](const RpcRequest& call) { return MayCommand(authorize, call); }});
     if (!admin.ok()) return admin.status();
     ServeComparison(parts);
-    return std::make_unique<MemberAdmin>(*std::move(admin));
+    auto service = std::make_unique<MemberAdmin>();
+    service->commands = *std::move(served);
+    service->admin = *std::move(admin);
+    return service;
   };
 }
 

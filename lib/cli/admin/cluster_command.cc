@@ -177,7 +177,7 @@ void AddClusterCommand(CLI::App* app, Context* context) {
       ->type_name("N")
       ->required()
       ->transform(WholeNumber(0, INT32_MAX));
-  add("confirm-recovery", "After recover-quorum: accept the restored settings, and resume retention and compaction",
+  add("confirm-recovery", "After a recovery: accept the restored settings, and resume retention and compaction",
       &ConfirmRecovery);
 }
 

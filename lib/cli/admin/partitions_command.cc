@@ -1,4 +1,6 @@
 // `quorate partitions` describes, compares, recovers, backs up and restores the partitions of a Raft topic.
+#include "cli/admin/partitions_command.h"
+
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -142,16 +144,6 @@ int RunPartitionsRecover(const PartitionsArgs& args, AdminClient& admin, const C
   return exit_code;
 }
 
-int ShowTopicBackup(const absl::StatusOr<TopicBackupInfo>& backup, absl::string_view verdict, const Context& context) {
-  if (!backup.ok()) return Fail(context, backup.status().message());
-  *context.out << "Topic:      " << ReadableText(backup->topic) << "\nPartitions: " << backup->partitions
-               << "\nCreated:    " << absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", backup->created, absl::UTCTimeZone())
-               << "\nBytes:      " << backup->bytes << "\nConfirmed:  " << backup->confirmed_partitions << " of "
-               << backup->partitions << " partitions, by a comparison of their replicas\n"
-               << verdict << '\n';
-  return kExitOk;
-}
-
 int RunPartitionsBackup(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
   return ShowTopicBackup(BackUpTopic(admin, args.topic, args.directory, args.backup), "The backup is complete.",
                          context);
@@ -163,6 +155,24 @@ int RunPartitionsRestore(const PartitionsArgs& args, AdminClient& admin, const C
 }
 
 }  // namespace
+
+int ShowTopicBackup(const absl::StatusOr<TopicBackupInfo>& backup, absl::string_view verdict, const Context& context) {
+  if (!backup.ok()) return Fail(context, backup.status().message());
+  *context.out << "Topic:      " << ReadableText(backup->topic) << "\nPartitions: " << backup->partitions
+               << "\nCreated:    " << absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", backup->created, absl::UTCTimeZone())
+               << "\nBytes:      " << backup->bytes << "\nConfirmed:  " << backup->confirmed_partitions << " of "
+               << backup->partitions << " partitions, by a comparison of their replicas\n"
+               << verdict << '\n';
+  return kExitOk;
+}
+
+int RecoverTopic(const ConnectionArgs& connection, const std::string& topic, bool execute, const Context& context) {
+  PartitionsArgs args;
+  args.topic = topic;
+  args.execute = execute;
+  const auto admin = ConnectToInstances(context, connection);
+  return admin.ok() ? RunPartitionsRecover(args, **admin, context) : Fail(context, admin.status());
+}
 
 void AddPartitionsCommand(CLI::App* app, Context* context) {
   CLI::App* partitions =

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -453,6 +454,29 @@ std::string RemoveControllerCommand(NodeId node, AdminClient& admin) {
   return "";
 }
 
+// The move is still better than a missing replica, so it goes ahead.
+void WarnOfLostRack(NodeId broker, const Layout& before, bool may_shrink, const Context& context) {
+  Layout after = before;
+  if (!PlanEvacuation({broker}, &after, may_shrink).ok()) return;
+  std::map<NodeId, std::string> rack_of;
+  for (const Layout::Broker& each : before.brokers) rack_of[each.id] = each.rack;
+  const auto count_racks = [&rack_of](const Layout::Partition& partition) {
+    std::set<std::string> racks;
+    for (const NodeId replica : partition.replicas) racks.insert(rack_of[replica]);
+    return racks.size();
+  };
+  std::vector<std::string> narrowed;
+  for (size_t p = 0; p < before.partitions.size(); ++p) {
+    if (count_racks(after.partitions[p]) < count_racks(before.partitions[p]))
+      narrowed.push_back(TopicAndIndex(before.partitions[p].name));
+  }
+  if (narrowed.empty() || rack_of[broker].empty()) return;
+  Warn(context,
+       absl::StrCat(narrowed.size(), " partition(s) give up the rack '", rack_of[broker],
+                    "', where no other broker can take them: ", ListSome(narrowed),
+                    ". To spread them again, start a broker in that rack, and run: quorate cluster rebalance"));
+}
+
 // Reports a failure of RequireAllTopicsVisible. A plan for a whole broker or cluster must cover every topic, so the
 // command can't continue if ACLs may hide a topic from the user.
 int FailOfHiddenTopics(const Context& context, const absl::Status& status) {
@@ -476,6 +500,7 @@ int Decommission(const MoveArgs& args, AdminClient& admin, const Context& contex
     if (status.ok()) status = mover.Plan();
   }
   if (!status.ok()) return Fail(context, status);
+  WarnOfLostRack(broker, mover.placement().layout, args.may_shrink, context);
   const int exit_code = mover.Run();
   if (args.options.dry_run) return exit_code;
   if (exit_code != kExitOk) {
@@ -484,7 +509,7 @@ int Decommission(const MoveArgs& args, AdminClient& admin, const Context& contex
   }
   mover.Say(absl::StrCat("Broker ", args.broker, " holds no replicas, and gets no new ones."));
   if (const std::string command = RemoveControllerCommand(broker, admin); !command.empty())
-    mover.Say(absl::StrCat("It also votes in the metadata quorum. To retire the node, first run: ", command));
+    mover.Say(absl::StrCat("It also votes in the metadata quorum. To retire the node, also run: ", command));
   if (std::ranges::count(mover.placement().layout.brokers, broker, &Layout::Broker::id) > 0)
     mover.Say(absl::StrCat("Stop it, then run: quorate cluster unregister --id ", args.broker));
   return kExitOk;

@@ -415,6 +415,12 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
       exit_code = Fail(context, absl::StrCat(args.from_file, " names no offset for group '", group, "'"));
     }
     std::erase_if(groups->names, [&](const std::string& group) { return !file.contains(group); });
+    const std::set<std::string> listed(groups->names.begin(), groups->names.end());
+    for (const auto& [group, offsets] : file) {
+      if (!args.all_groups || listed.contains(group)) continue;
+      exit_code = Fail(context, absl::StrCat(args.from_file, " names the group '", group, "', which isn't listed"),
+                       "To create it with those offsets, name it with --group instead of --all-groups");
+    }
   }
   const absl::StatusOr<std::vector<GroupDescription>> descriptions = DescribeSelected(args, admin, *groups);
   if (!descriptions.ok()) return Fail(context, OfRead(descriptions.status()));

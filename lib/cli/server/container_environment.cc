@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -210,7 +211,7 @@ KafkaVariables ReadKafkaVariables(const Environment& written) {
 
 absl::Status AddImageDefaults(std::map<std::string, std::string>* properties, bool is_in_image) {
   std::map<std::string, std::string>& set = *properties;
-  // quorate doesn't support ZooKeeper. Add no defaults to a ZooKeeper configuration, so that the configuration parser
+  // quorate doesn't support ZooKeeper. Add no defaults to a mounted file that has it, so that the configuration parser
   // refuses it and tells the user what to change.
   if (set.contains("zookeeper.connect") && !set.contains("process.roles")) return absl::OkStatus();
   // Kafka accepts a sole voter at 0.0.0.0, where a connection reaches this machine.
@@ -235,7 +236,11 @@ absl::Status AddImageDefaults(std::map<std::string, std::string>* properties, bo
         "KAFKA_CONTROLLER_LISTENER_NAMES");
   }
   set.emplace("process.roles", "broker,controller");
-  const bool has_default_listener = set.emplace("listeners", is_in_image ? "PLAINTEXT://:9092" : outside).second;
+  // A sole advertised listener PLAINTEXT may name the port to which the container's 9092 is published.
+  const std::map<std::string, std::string> names = ByListenerName(outside);
+  const bool has_own_names = names.size() != 1 || !names.contains("PLAINTEXT");
+  const std::string in_image = has_own_names ? ListenersFor(outside) : "PLAINTEXT://:9092";
+  const bool has_default_listener = set.emplace("listeners", is_in_image ? in_image : outside).second;
   if (set.emplace("controller.listener.names", "CONTROLLER").second || has_default_listener) {
     if (absl::Status added = AddOwnControllerListener(set); !added.ok()) return added;
   }
@@ -243,6 +248,36 @@ absl::Status AddImageDefaults(std::map<std::string, std::string>* properties, bo
     set.emplace("advertised.listeners", "PLAINTEXT://localhost:9092");
   set.emplace("controller.quorum.voters", absl::StrCat(set["node.id"], "@", OwnControllerAddress(set["listeners"])));
   return absl::OkStatus();
+}
+
+absl::Status RefuseZooKeeperVariables(const KafkaVariables& variables, std::map<std::string, std::string> properties,
+                                      bool is_in_image) {
+  if (!variables.properties.contains("zookeeper.connect") || properties.contains("process.roles"))
+    return absl::OkStatus();
+  const char* const prefix =
+      std::ranges::count(variables.names, "KAFKA_CFG_ZOOKEEPER_CONNECT") > 0 ? "KAFKA_CFG_" : "KAFKA_";
+  properties.erase("zookeeper.connect");
+  // With ZooKeeper, -1 asks for a generated id.
+  if (properties.contains("broker.id") && properties["broker.id"] == "-1") properties["broker.id"] = "1";
+  // Such a file's image has derived the listeners from the advertised ones.
+  if (const auto advertised = properties.find("advertised.listeners"); advertised != properties.end())
+    properties.emplace("listeners", is_in_image ? ListenersFor(advertised->second) : advertised->second);
+  if (absl::Status added = AddImageDefaults(&properties, is_in_image); !added.ok()) return added;
+  std::string text = absl::StrCat(
+      prefix, "ZOOKEEPER_CONNECT is set, and quorate needs no ZooKeeper. Replace that variable with these:");
+  for (const std::string key : {"process.roles", "node.id", "broker.id", "listeners", "controller.listener.names",
+                                "listener.security.protocol.map", "controller.quorum.voters"}) {
+    const auto found = properties.find(key);
+    if (found == properties.end()) continue;
+    absl::StrAppend(&text, "\n  ", prefix, absl::StrReplaceAll(absl::AsciiStrToUpper(key), {{".", "_"}}), "=",
+                    ReadableText(found->second));
+  }
+  absl::StrAppend(&text,
+                  "\nFor several nodes, give all the same CLUSTER_ID, let CONTROLLER listen at 0.0.0.0, and list each "
+                  "node as ID@HOST:PORT in the last line. Start on empty volumes.");
+  absl::Status status = Bad(text);
+  status.SetPayload("quorate.dev/problem-list", absl::Cord());  // keeps the line breaks
+  return status;
 }
 
 // ---- Image security -------------------------------------------------------------------------------------------------

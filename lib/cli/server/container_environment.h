@@ -48,6 +48,10 @@ KafkaVariables ReadKafkaVariables(const Environment& written);
 // Outside the image no container shields the ports, so the node listens only where it is advertised, by default on
 // loopback. log.dirs has no default here: in the image, ContainerMounts chooses it.
 absl::Status AddImageDefaults(std::map<std::string, std::string>* properties, bool is_in_image = true);
+// Fails if the variables are written for ZooKeeper, and lists those that make a single node of them. `properties` has
+// the keys from all sources.
+absl::Status RefuseZooKeeperVariables(const KafkaVariables& variables, std::map<std::string, std::string> properties,
+                                      bool is_in_image);
 
 // If CLUSTER_ID isn't set, the container image formats a new directory with this cluster id.
 inline constexpr char kImageClusterId[] = "5L6g3nShT-eMCtK--X86sw";

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "cli/commands.h"
@@ -17,6 +18,8 @@
 #include "cli/common/hidden_topics.h"
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
+#include "cli/members/running_process.h"
+#include "cli/server/remedy_commands.h"
 #include "quorate/health.h"
 #include "quorate/member_checks.h"
 #include "quorate/metadata.h"
@@ -48,9 +51,10 @@ bool IsOutOfReach(const std::vector<HealthProblem>& problems) {
   return !problems.empty() && (problems.front().kind == "unreachable" || problems.front().kind == "no_quorum");
 }
 
-void PrintHealth(const std::vector<HealthProblem>& problems, OutputFormat format, const Context& context) {
+void PrintHealth(const std::vector<HealthProblem>& problems, const HealthArgs& args, const CLI::App& program,
+                 const Context& context) {
   const bool is_healthy = !HasAtLeast(problems, HealthSeverity::kWarning);
-  if (format == OutputFormat::kJson) {
+  if (args.format == OutputFormat::kJson) {
     Json document{{"healthy", is_healthy}, {"problems", Json::array()}, {"notices", Json::array()}};
     for (const HealthProblem& problem : problems) {
       document[problem.severity == HealthSeverity::kNotice ? "notices" : "problems"].push_back(
@@ -66,8 +70,9 @@ void PrintHealth(const std::vector<HealthProblem>& problems, OutputFormat format
   for (const HealthProblem& problem : problems) {
     // Scripts compare a healthy cluster's output with the sentence above.
     std::ostream& out = problem.severity == HealthSeverity::kNotice ? *context.err : *context.out;
-    out << problem.kind << ": " << Sentence(problem.message) << ' ' << Sentence(problem.remedy) << " ["
-        << ToString(problem.severity) << "]\n";
+    out << problem.kind << ": " << Sentence(problem.message) << ' '
+        << Sentence(WithConnection(problem.remedy, program, args.connection)) << " [" << ToString(problem.severity)
+        << "]\n";
   }
 }
 
@@ -140,20 +145,35 @@ std::vector<HealthProblem> AwaitHealth(const HealthArgs& args, const Context& co
   return problems;
 }
 
-int RunHealth(const HealthArgs& args, const Context& context) {
+// A member's or a host's port answers, but doesn't speak Kafka's protocol.
+std::unique_ptr<MemberAdminClient> FindEmbedded(const std::vector<HealthProblem>& of_cluster, const HealthArgs& args,
+                                                const Context& context) {
+  if (!IsOutOfReach(of_cluster) || !absl::StrContains(of_cluster.front().message, "this port doesn't serve"))
+    return nullptr;
+  absl::StatusOr<RunningProcess> process = ReachProcess(context, args.connection);
+  return process.ok() ? std::move(process->embedded) : nullptr;
+}
+
+int RunHealth(const HealthArgs& args, const CLI::App& program, const Context& context) {
   std::vector<HealthProblem> problems;
   if (args.urls.empty()) {
     const auto admin = Connect(context, args.connection);
     if (!admin.ok()) return Fail(context, admin.status());
-    problems = AwaitHealth(args, context, [&] { return CheckCluster(args, context, **admin); });
-    if (!HasAtLeast(problems, args.fail_on)) WarnOfSkippedChecks(context, **admin);
+    std::unique_ptr<MemberAdminClient> embedded;
+    problems = AwaitHealth(args, context, [&] {
+      if (embedded != nullptr) return embedded->CheckHealth();
+      std::vector<HealthProblem> found = CheckCluster(args, context, **admin);
+      embedded = FindEmbedded(found, args, context);
+      return embedded == nullptr ? found : embedded->CheckHealth();
+    });
+    if (embedded == nullptr && !HasAtLeast(problems, args.fail_on)) WarnOfSkippedChecks(context, **admin);
   } else {
     const absl::StatusOr<AdminClientOptions> client = ResolveClient(context, args.connection);
     if (!client.ok()) return Fail(context, client.status());
     const TlsOptions https = client->security.tls.value_or(TlsOptions());
     problems = AwaitHealth(args, context, [&] { return CheckMembers(args.urls, client->timeout, https); });
   }
-  PrintHealth(problems, args.format, context);
+  PrintHealth(problems, args, program, context);
   return HasAtLeast(problems, args.fail_on) ? kExitFailure : kExitOk;
 }
 
@@ -166,7 +186,7 @@ void AddHealthCommand(CLI::App* app, Context* context) {
   args->connection.timeout_ms = kHealthTimeoutMs;
   command->get_option("--timeout-ms")
       ->description(absl::StrCat("How long each request may take [", kHealthTimeoutMs, "]"));
-  command->add_option("--url", args->urls, "Instead of a cluster, check embedded members at their status servers")
+  command->add_option("--url", args->urls, "Ask the processes' status servers instead of their ports")
       ->type_name("URL,...")
       ->delimiter(',')
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
@@ -179,7 +199,7 @@ void AddHealthCommand(CLI::App* app, Context* context) {
                             {{"warning", HealthSeverity::kWarning}, {"error", HealthSeverity::kError}},
                             "The least severity that fails the check: warning or error [warning]")
       ->type_name("SEVERITY");
-  command->callback([args, context] { context->exit_code = RunHealth(*args, *context); });
+  command->callback([args, app, context] { context->exit_code = RunHealth(*args, *app, *context); });
 }
 
 }  // namespace quorate::cli

@@ -81,6 +81,7 @@ absl::StatusOr<NodeOptions> ReadServerOptions(const ConfigArgs& args, const Kafk
   }
   if (args.config.empty()) {
     properties.insert(file.keys.begin(), file.keys.end());
+    if (absl::Status old = RefuseZooKeeperVariables(variables, properties, mounts.has_value()); !old.ok()) return old;
     if (absl::Status added = AddImageDefaults(&properties, mounts.has_value()); !added.ok()) return added;
     if (variables.is_for_bitnami) AddBitnamiDefaults(context.files, &properties);
     // The parser reads the file's keys itself, so that its messages name their lines.

@@ -80,7 +80,7 @@ std::string ShownVoter(const ReplicaKey& key, const std::vector<Endpoint>& endpo
 std::string RemedyForStart(const absl::Status& status, const ServerArgs& args) {
   switch (ReasonOf(status)) {
     case Reason::kWrongCluster:
-      if (absl::StrContains(status.message(), "recover-quorum")) return "";  // the message has its own remedy
+      if (absl::StrContains(status.message(), "quorate member recover")) return "";  // the message has its own remedy
       return "Every directory of a cluster is formatted with the same --cluster-id; see quorate storage info, and "
              "controller.quorum.bootstrap.servers";
     case Reason::kWrongReplica:

@@ -203,24 +203,11 @@ void AddVersions(CLI::App* storage, Context* context) {
 
 void AddRecovery(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand(
-      "recover-quorum", "After losing most voters: compare the stopped survivors' logs, and form a new quorum");
+      "recover-quorum", "After losing most voters: quorate member recover, for nodes that --config or --env names");
   auto args = std::make_shared<RecoveryArgs>();
-  command
-      ->add_option("-c,--config", args->configs,
-                   "A survivor's properties file; repeat for each survivor on this machine")
-      ->type_name("FILE")
-      ->allow_extra_args(false);
-  AddEnvFlag(command, &args->env);
-  command->add_option("--other-brokers", args->other_brokers, "Brokers on other machines that still have their disks")
-      ->type_name("ID,...")
-      ->delimiter(',')
-      ->transform(WholeNumber(0, INT32_MAX));
-  CLI::Option* execute = command->add_flag("--execute", args->execute, "Form the new quorum, and accept the loss");
-  command->add_option("--rejoin", args->rejoin_epoch, "Let these survivors join the quorum that --execute formed")
-      ->type_name("EPOCH")
-      ->transform(WholeNumber(1, INT32_MAX))
-      ->excludes(execute);
-  command->callback([args, context] { context->exit_code = RunStorageRecovery(*args, *context); });
+  AddSurvivorConfigs(command, args.get());
+  AddRecoveryOptions(command, args.get());
+  command->callback([args, context] { context->exit_code = RunRecovery({}, *args, *context); });
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "cli/storage/storage_recovery.h"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -11,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/types/span.h"
+#include "cli/common/checks.h"
 #include "cli/storage/storage_format.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
@@ -31,6 +33,8 @@ struct Survivor {
   NodeOptions options = {};
   FileStorageOptions storage = {};
   StoredQuorum stored = {};
+  bool is_configured = false;  // otherwise `options` has only what the directory shows
+  bool is_of_cluster = true;   // an instance or a node, and no QuorumMember
 };
 
 absl::Status CheckComparable(const std::vector<Survivor>& survivors, const std::string& path,
@@ -72,7 +76,8 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
                               config.source(), " is ", options->id.value()));
     }
     if (absl::Status fits = CheckComparable(survivors, *path, *stored, args); !fits.ok()) return fits;
-    survivors.push_back({*std::move(options), storage, *std::move(stored)});
+    if (stored->contradicted) Warn(context, absl::StrCat(*path, kContradicted));
+    survivors.push_back({*std::move(options), storage, *std::move(stored), /*is_configured=*/true});
   }
   // Put the node with the most complete log first. If two logs are equally complete, prefer a controller, because a
   // broker would have to be reconfigured before it could become a voter.
@@ -91,6 +96,10 @@ bool HasKafkaJournal(FileSystem* files, const std::string& path) {
   return std::ranges::any_of(files->List(path).value_or(std::vector<std::string>()), is_journal);
 }
 
+bool HasEntry(const Context& context, const std::string& directory, absl::string_view name) {
+  return context.files->Exists(absl::StrCat(directory, "/", name)).value_or(false);
+}
+
 // The best log comes first. Among equals that is a voter's, because an observer needs other options before it can lead.
 absl::StatusOr<std::vector<Survivor>> InspectMembers(const std::vector<std::string>& paths, const RecoveryArgs& args,
                                                      const Context& context) {
@@ -106,6 +115,8 @@ absl::StatusOr<std::vector<Survivor>> InspectMembers(const std::vector<std::stri
     members.push_back({.storage = storage, .stored = *stored});
     members.back().options.id = stored->replica.id;
     members.back().options.is_broker = HasKafkaJournal(context.files, path);
+    members.back().is_of_cluster = members.back().options.is_broker || HasEntry(context, path, "role-cluster") ||
+                                   HasEntry(context, path, "quorate-raft");
   }
   std::stable_sort(members.begin(), members.end(), [](const Survivor& a, const Survivor& b) {
     return std::pair(a.stored.log_end, IsStoredVoter(a.stored)) > std::pair(b.stored.log_end, IsStoredVoter(b.stored));
@@ -131,10 +142,15 @@ void PrintSurvivors(const std::vector<Survivor>& survivors, std::ostream& out) {
                            absl::StrCat(stored.log_end.end.value()), AppendTimeText(stored.last_append),
                            VoterIdsText(stored.voters), each.storage.path);
   }
-  out << "\nOf these, node " << survivors.front().options.id.value()
-      << " has the best log: the highest LOG-EPOCH, then the highest LOG-END.\n";
+  if (survivors.size() == 1) {
+    out << "\nOf all survivors, the best log has the highest LOG-EPOCH, then the highest LOG-END.\n";
+  } else {
+    out << "\nOf these, node " << survivors.front().options.id.value()
+        << " has the best log: the highest LOG-EPOCH, then the highest LOG-END.\n";
+  }
   if (const HistoryId& history = survivors.front().stored.history; !history.is_zero()) {
-    out << "It has history " << history.ToString() << ". Compare it only with logs of that history.\n";
+    out << "Node " << survivors.front().options.id.value() << " has history " << history.ToString()
+        << ". Compare it only with logs of that history.\n";
   }
 }
 
@@ -191,8 +207,7 @@ absl::StatusOr<std::map<NodeId, OlderSurvivor>> FindOlderSurvivors(const std::ve
 
 // Prints which partitions lose records in the recovery. The report is based on the surviving metadata log, which may be
 // outdated. The report therefore includes the time of that log's last append.
-absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const RecoveryArgs& args,
-                             absl::string_view about_others, const Context& context) {
+absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const RecoveryArgs& args, const Context& context) {
   const absl::StatusOr<MetadataImagePtr> image = ReadMetadataDirectory(survivors.front().storage);
   if (!image.ok()) return image.status();
   std::set<int32_t> brokers(args.other_brokers.begin(), args.other_brokers.end());
@@ -237,8 +252,8 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
     return true;
   });
   std::ostream& out = *context.out;
-  out << "Surviving brokers: " << (brokers.empty() ? "none" : absl::StrJoin(brokers, ",")) << ". " << about_others
-      << ".\n";
+  out << "Surviving brokers: " << (brokers.empty() ? "none" : absl::StrJoin(brokers, ","))
+      << ". Name the survivors on other machines with --other-brokers.\n";
   PrintPartitions(out, "Partitions that lose all records", lost, true);
   PrintPartitions(out, "Partitions that may lose their newest records", behind, uncompared.empty());
   if (!importing.empty()) {
@@ -267,103 +282,121 @@ absl::Status RejoinSurvivors(absl::Span<const Survivor> survivors, Epoch epoch, 
   for (const Survivor& each : survivors) {
     const absl::StatusOr<std::string> kept = RejoinQuorum(each.storage, epoch);
     if (!kept.ok()) return kept.status();
-    out << "Node " << each.options.id.value() << " will join the new quorum. Its old metadata log is in " << *kept
-        << ".\n";
-    if (each.options.is_controller) {
-      out << "Without controller.quorum.voters or auto-join, it votes again only after: quorate metadata-quorum "
-             "add-controller\n";
-    }
+    const NodeOptions& options = each.options;
+    out << "Node " << options.id.value() << " will join the new quorum. Its old "
+        << (each.is_configured ? "metadata " : "") << "log is in " << *kept << ".\n";
+    if (each.is_configured && options.is_controller && options.static_voters.empty() && !options.auto_join)
+      out << "It votes again once you have started it, and named it in: quorate member set LIST\n";
   }
   return absl::OkStatus();
 }
 
-}  // namespace
-
-int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
-  const absl::StatusOr<std::vector<Survivor>> survivors = InspectSurvivors(args, context);
-  if (!survivors.ok()) return Fail(context, survivors.status());
-  std::ostream& out = *context.out;
-  if (survivors->front().stored.contradicted)
-    Warn(context, absl::StrCat(survivors->front().storage.path, kContradicted));
-  if (args.rejoin_epoch != 0) {
-    const absl::Status rejoined = RejoinSurvivors(*survivors, Epoch(args.rejoin_epoch), out);
-    return rejoined.ok() ? kExitOk : Fail(context, rejoined);
-  }
-  PrintSurvivors(*survivors, out);
-  PrintLogLoss("metadata", *survivors, context);
-  const absl::Status shown =
-      PrintRecordLoss(*survivors, args, "Name the survivors on other machines with --other-brokers", context);
-  if (!shown.ok()) return Fail(context, shown);
-  if (!args.execute) {
-    out << (HasAcceptedLoss(*survivors) ? "\nDamaged records are set aside, as accept-loss asks."
-                                        : "\nNothing was changed.")
-        << " Compare all survivors, then add --execute on the machine with the best log.\n";
-    return kExitOk;
-  }
-  const Survivor& best = survivors->front();
-  if (!best.options.is_controller) {
-    return Fail(context, absl::StrCat("node ", best.options.id.value(), " has the best log, but isn't a controller"),
-                "Give it the controller role and a controller listener, or leave it out and accept the larger loss");
-  }
-  const absl::StatusOr<Epoch> epoch = FormNewQuorum(best.storage);
-  if (!epoch.ok()) return Fail(context, epoch.status());
-  out << "\nNode " << best.options.id.value() << " is the only voter of a new quorum, from epoch " << epoch->value()
-      << " on. Start it first.\nOn each survivor that isn't listed above, run: quorate storage recover-quorum "
-      << (args.env ? "--env" : "-c FILE") << " --rejoin " << epoch->value() << "\n"
-      << "Each partition waits for all its brokers, and then the best log leads. For a broker that won't return, run: "
-         "quorate cluster unregister --id N\n"
-      << "Retention and compaction pause until you have checked the restored settings. Then run: quorate cluster "
-         "confirm-recovery\n";
-  const absl::Status rejoined = RejoinSurvivors(absl::MakeConstSpan(*survivors).subspan(1), *epoch, out);
-  return rejoined.ok() ? kExitOk : Fail(context, rejoined);
+absl::StatusOr<std::vector<Survivor>> FindSurvivors(const std::vector<std::string>& paths, const RecoveryArgs& args,
+                                                    const Context& context) {
+  return paths.empty() ? InspectSurvivors(args, context) : InspectMembers(paths, args, context);
 }
 
-int RunMemberInspection(const std::vector<std::string>& paths, const Context& context) {
-  const absl::StatusOr<std::vector<Survivor>> members = InspectMembers(paths, {}, context);
-  if (!members.ok()) return Fail(context, members.status().message());
-  *context.out << "Cluster: " << ReadableText(ReadClusterName(context.files, paths.front()).value_or("unknown"))
-               << "\n\n";
-  PrintSurvivors(*members, *context.out);
+// The general remedies are those of a node's configuration.
+int FailRecovery(const Context& context, const absl::Status& status, bool is_configured) {
+  return is_configured ? Fail(context, status) : Fail(context, status.message());
+}
+
+// Without a configuration, a broker's metadata only add to the report.
+absl::Status PrintLosses(const std::vector<Survivor>& survivors, const RecoveryArgs& args, const Context& context) {
+  const Survivor& best = survivors.front();
+  PrintLogLoss(best.is_configured ? "metadata" : "data", survivors, context);
+  if (!best.is_configured && !IsStoredVoter(best.stored)) {
+    Warn(context, absl::StrCat("node ", best.options.id.value(), " isn't a voter. To continue from its log, ",
+                               best.options.is_broker ? "make it a controller, and list it among the voters everywhere"
+                                                      : "list it in the option members everywhere"));
+  }
+  const auto is_broker = [](const Survivor& each) { return each.options.is_broker; };
+  if (!best.is_configured && std::ranges::none_of(survivors, is_broker)) return absl::OkStatus();
+  absl::Status shown = PrintRecordLoss(survivors, args, context);
+  if (shown.ok() || best.is_configured) return shown;
+  Warn(context, absl::StrCat("the partitions' losses are unknown: ", shown.message()));
+  return absl::OkStatus();
+}
+
+void PrintNextSteps(const Survivor& best, Epoch epoch, const RecoveryArgs& args, const Context& context) {
+  std::ostream& out = *context.out;
+  const char* const survivor = !best.is_configured ? "DIR" : args.env ? "--env" : "-c FILE";
+  out << "\nNode " << best.options.id.value() << " is the only voter of a new quorum, from epoch " << epoch.value()
+      << " on.\nOn each survivor that isn't listed above, run: quorate member recover " << survivor << " --rejoin "
+      << epoch.value() << "\n";
+  if (best.is_configured || best.options.is_broker) {
+    out << "Then start all nodes, this one first.\nEach partition waits for all its brokers, and then the best log "
+           "leads. "
+           "For a broker that won't return, run: quorate cluster unregister --id N\n";
+  } else {
+    out << "Then start all members as before, and leave their databases in place.\n";
+  }
+  if (best.is_of_cluster) {
+    out << "Retention and compaction pause until you have checked the restored settings. Then run: quorate cluster "
+           "confirm-recovery\n";
+  }
+}
+
+}  // namespace
+
+void AddSurvivorConfigs(CLI::App* command, RecoveryArgs* args) {
+  command
+      ->add_option("-c,--config", args->configs,
+                   "A survivor's properties file; repeat for each survivor on this machine")
+      ->type_name("FILE")
+      ->allow_extra_args(false);
+  AddEnvFlag(command, &args->env);
+}
+
+void AddRecoveryOptions(CLI::App* command, RecoveryArgs* args) {
+  command->add_option("--other-brokers", args->other_brokers, "Brokers on other machines that still have their disks")
+      ->type_name("ID,...")
+      ->delimiter(',')
+      ->transform(WholeNumber(0, INT32_MAX));
+  CLI::Option* execute = command->add_flag("--execute", args->execute, "Form the new quorum, and accept the loss");
+  command->add_option("--rejoin", args->rejoin_epoch, "Let these survivors join the quorum that --execute formed")
+      ->type_name("EPOCH")
+      ->transform(WholeNumber(1, INT32_MAX))
+      ->excludes(execute);
+}
+
+int RunInspection(const std::vector<std::string>& paths, const RecoveryArgs& args, const Context& context) {
+  const absl::StatusOr<std::vector<Survivor>> survivors = FindSurvivors(paths, args, context);
+  if (!survivors.ok()) return FailRecovery(context, survivors.status(), paths.empty());
+  const absl::StatusOr<std::string> name = ReadClusterName(context.files, survivors->front().storage.path);
+  *context.out << "Cluster: " << ReadableText(name.value_or("unknown")) << "\n\n";
+  PrintSurvivors(*survivors, *context.out);
   return kExitOk;
 }
 
-int RunMemberRecovery(const std::vector<std::string>& paths, const RecoveryArgs& args, const Context& context) {
-  const absl::StatusOr<std::vector<Survivor>> members = InspectMembers(paths, args, context);
-  if (!members.ok()) return Fail(context, members.status().message());
+int RunRecovery(const std::vector<std::string>& paths, const RecoveryArgs& args, const Context& context) {
+  const absl::StatusOr<std::vector<Survivor>> survivors = FindSurvivors(paths, args, context);
+  if (!survivors.ok()) return FailRecovery(context, survivors.status(), paths.empty());
   std::ostream& out = *context.out;
+  const Survivor& best = survivors->front();
   absl::StatusOr<Epoch> epoch = Epoch(args.rejoin_epoch);
-  absl::Span<const Survivor> rejoining = *members;
+  absl::Span<const Survivor> rejoining = *survivors;
   if (args.rejoin_epoch == 0) {
-    PrintSurvivors(*members, out);
-    PrintLogLoss("data", *members, context);
-    if (std::ranges::any_of(*members, [](const Survivor& each) { return each.options.is_broker; })) {
-      const absl::Status shown = PrintRecordLoss(*members, args, "Those on other machines aren't counted", context);
-      if (!shown.ok()) Warn(context, absl::StrCat("the partitions' losses are unknown: ", shown.message()));
-    }
-    if (const StoredQuorum& best = members->front().stored; !IsStoredVoter(best)) {
-      Warn(context, absl::StrCat("node ", best.replica.id.value(),
-                                 " isn't a voter. To continue from its log, list it in the option members everywhere"));
-    }
+    PrintSurvivors(*survivors, out);
+    if (absl::Status shown = PrintLosses(*survivors, args, context); !shown.ok()) return Fail(context, shown);
     if (!args.execute) {
-      out << "\nNo quorum was formed. Compare all survivors, then add --execute on the machine with the best log.\n";
+      out << (HasAcceptedLoss(*survivors) ? "\nDamaged records are set aside, if there are any, as accept-loss asks."
+                                          : "\nNothing was changed.")
+          << " No quorum was formed. Compare all survivors, then add --execute on the machine with the best log.\n";
       return kExitOk;
     }
-    epoch = FormNewQuorum(members->front().storage);
-    if (!epoch.ok()) return Fail(context, epoch.status().message());
-    out << "\nNode " << members->front().options.id.value() << " is the only voter of a new quorum.\n"
-        << "On each survivor that isn't listed above, run: quorate member recover DIR --rejoin " << epoch->value()
-        << "\nThen start all members as before, and leave their databases in place.\n";
+    if (best.is_configured && !best.options.is_controller) {
+      return Fail(context, absl::StrCat("node ", best.options.id.value(), " has the best log, but isn't a controller"),
+                  "Give it the controller role and a controller listener, or leave it out and accept the larger loss");
+    }
+    epoch = FormNewQuorum(best.storage);
+    if (!epoch.ok()) return FailRecovery(context, epoch.status(), paths.empty());
+    PrintNextSteps(best, *epoch, args, context);
     rejoining.remove_prefix(1);
   }
-  for (const Survivor& each : rejoining) {
-    const absl::StatusOr<std::string> kept = RejoinQuorum(each.storage, *epoch);
-    if (!kept.ok()) return Fail(context, kept.status().message());
-    out << "Node " << each.options.id.value() << " will join the new quorum. Its old log is in " << *kept << ".\n";
-  }
-  const auto has_partitions = [&](const std::string& path) {
-    return context.files->Exists(path + "/quorate-raft").value_or(false);
-  };
-  if (std::ranges::any_of(paths, has_partitions)) {
+  if (absl::Status rejoined = RejoinSurvivors(rejoining, *epoch, out); !rejoined.ok())
+    return FailRecovery(context, rejoined, paths.empty());
+  if (std::ranges::any_of(paths, [&](const std::string& path) { return HasEntry(context, path, "quorate-raft"); })) {
     out << "Each Raft partition waits for all instances, and then its best log leads. Writes that no survivor has are "
            "lost.\nFor an instance that won't return, run: quorate cluster unregister --id N\n";
   }

@@ -1,7 +1,8 @@
 // File: cli/storage/storage_recovery.h
 //
-// `quorate storage recover-quorum` is for a cluster that has lost a majority of its voters. It shows the surviving
-// nodes' metadata logs, and forms a new quorum from the most complete log (quorate/quorum_recovery.h).
+// `quorate member inspect` and `recover` for members, instances and nodes that have lost a majority of their voters.
+// They show the survivors' logs, and form a new quorum from the most complete one (quorate/quorum_recovery.h).
+// `quorate storage recover-quorum` is the same recovery.
 #ifndef QUORATE_CLI_STORAGE_STORAGE_RECOVERY_H_
 #define QUORATE_CLI_STORAGE_STORAGE_RECOVERY_H_
 
@@ -10,6 +11,10 @@
 #include <vector>
 
 #include "cli/common/context.h"
+
+namespace CLI {
+class App;
+}  // namespace CLI
 
 namespace quorate::cli {
 
@@ -21,11 +26,13 @@ struct RecoveryArgs {
   int32_t rejoin_epoch = 0;  // the value of --rejoin; 0 if not given
 };
 
-int RunStorageRecovery(const RecoveryArgs& args, const Context& context);
+// Adds --config and --env, and the options of the recovery itself.
+void AddSurvivorConfigs(CLI::App* command, RecoveryArgs* args);
+void AddRecoveryOptions(CLI::App* command, RecoveryArgs* args);
 
-// The same for the directories of an embedded quorum, which have no properties files.
-int RunMemberRecovery(const std::vector<std::string>& paths, const RecoveryArgs& args, const Context& context);
-int RunMemberInspection(const std::vector<std::string>& paths, const Context& context);
+// The survivors are `paths`, or else the nodes that `args` configures.
+int RunRecovery(const std::vector<std::string>& paths, const RecoveryArgs& args, const Context& context);
+int RunInspection(const std::vector<std::string>& paths, const RecoveryArgs& args, const Context& context);
 
 }  // namespace quorate::cli
 

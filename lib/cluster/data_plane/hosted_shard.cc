@@ -132,8 +132,7 @@ absl::Status CheckEpochEnds(const EpochEnds& log, int64_t epoch_end) {
   if (before.epoch.value() < epoch_end) return absl::OkStatus();
   return BadCall(absl::StrCat("it has records of epoch ", before.epoch.value(),
                               ", which the metadata don't have yet. So either a record's epoch isn't its leader's "
-                              "token, or the metadata are older than the log and need quorate storage recover-quorum "
-                              "(for a member: quorate member recover)"));
+                              "token, or the metadata are older than the log and need quorate member recover"));
 }
 
 HostedShard::HostedShard(std::shared_ptr<ShardContext> context, PartitionId id, std::shared_ptr<const ShardTopic> topic,

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "base/problem_kinds.h"
 #include "base/utf8.h"
+#include "base/voter_check.h"
 #include "metadata/hosting.h"
 #include "metadata/losses_section.h"
 #include "metadata/min_isr.h"
@@ -70,14 +71,24 @@ std::string DecommissionCommand(const ClusterFacts& facts, NodeId broker) {
   return absl::StrCat("quorate brokers decommission ", broker.value(), are_too_few ? " --allow-fewer-replicas" : "");
 }
 
+absl::string_view RemedyForSilence(const absl::Status& cause) {
+  if (const absl::string_view remedy = RemedyForHandshake(cause.message()); !remedy.empty()) return remedy;
+  if (absl::StrContains(cause.message(), "this port doesn't serve"))
+    return "If this is an embedded member, pass the address of its status server as --url";
+  return "Check that the addresses are right and that the nodes are running; if the quorum has no leader, try "
+         "--bootstrap-controller";
+}
+
 void CheckVoters(const QuorumDescription& quorum, Problems* problems) {
+  // The voter's own directory is in use too then, so it must keep its seat.
+  const bool has_double = std::ranges::count(*problems, std::string("id_shared"), &HealthProblem::kind) > 0;
   for (const ReplicaStatus& voter : quorum.voters) {
     const std::string name = absl::StrCat("voter ", voter.key.id.value());
     const bool is_silent = IsSilent(quorum, voter);
     const bool has_new_disk = std::any_of(quorum.observers.begin(), quorum.observers.end(), [&](const auto& observer) {
       return observer.key.id == voter.key.id && !IsSilent(quorum, observer) && observer.last_fetch > voter.last_fetch;
     });
-    if (has_new_disk) {
+    if (has_new_disk && (is_silent || !has_double)) {
       problems->push_back(MakeProblem(
           "voter_lost", name + " runs on a new directory, so it can't vote",
           absl::StrCat("If this persists, remove the voter with the directory id ", voter.key.directory.ToString(),
@@ -87,7 +98,7 @@ void CheckVoters(const QuorumDescription& quorum, Problems* problems) {
       problems->push_back(MakeProblem(
           "voter_lost",
           absl::StrCat(name, " doesn't fetch from the leader, node ", quorum.leader.value(), ReadableText(address)),
-          RemedyForLostController(voter.key)));
+          RemedyForLostController(voter.key, quorum.voters.size())));
     } else if (voter.log_end < quorum.high_watermark && LeadersNow(quorum) - voter.last_caught_up > kVoterBehind) {
       problems->push_back(MakeProblem(
           "voter_lost", absl::StrCat(name, " is ", quorum.high_watermark - voter.log_end, " records behind"),
@@ -144,14 +155,15 @@ void CheckBrokers(const ClusterFacts& facts, Problems* problems) {
     } else if (broker.fenced) {
       problems->push_back(MakeProblem(
           "broker_fenced", name + " is fenced: it is down, cut off, or still starting",
-          absl::StrCat("Start it and read its log. If it is gone for good, start a new node with its node.id; or run ",
+          absl::StrCat("Start it and read its log. If its machine is gone for good, start a new node with its node.id; "
+                       "only to shrink the cluster, run ",
                        DecommissionCommand(facts, broker.id), ", then quorate cluster unregister --id ",
                        broker.id.value())));
     } else if (broker.shutting_down) {
       problems->push_back(MakeProblem("broker_fenced", name + " is shutting down"));
     } else if (!broker.reached.ok()) {
-      problems->push_back(
-          MakeProblem("broker_silent", absl::StrCat(name, " doesn't respond: ", Cause(broker.reached))));
+      problems->push_back(MakeProblem("broker_silent", absl::StrCat(name, " doesn't respond: ", Cause(broker.reached)),
+                                      RemedyForHandshake(broker.reached.message())));
     }
   }
 }
@@ -463,15 +475,32 @@ std::vector<HealthProblem> ProblemsOfElections(const MetadataImage& image) {
                                    tally.first, tally.count > 1 ? ", and likewise for each other partition" : ""))};
 }
 
+std::vector<HealthProblem> ProblemsOfAddresses(const MetadataImage& image, NodeId id) {
+  // A worker needn't accept connections, and an application may put its own endpoints behind one address.
+  const auto is_dialled = [](const BrokerInfo& broker) { return broker.active() && !metadata::IsWorker(broker); };
+  const BrokerInfo* const self = image.FindBroker(id);
+  std::vector<HealthProblem> problems;
+  if (self == nullptr || !is_dialled(*self)) return problems;
+  for (const BrokerEndpoint& own : self->endpoints) {
+    if (own.address.listener == kDataPlaneListener) continue;
+    const auto is_same = [&own](const BrokerEndpoint& other) { return SameAddress(own.address, other.address); };
+    image.ForEachBroker([&](const BrokerInfo& other) {
+      if (other.id == id || !is_dialled(other) || std::ranges::none_of(other.endpoints, is_same)) return true;
+      problems.push_back(MakeProblem("address_shared",
+                                     ReadableText(absl::StrCat("the listener ", own.address.listener, " advertises ",
+                                                               own.address.Address(), " as broker ", other.id.value(),
+                                                               " does, so its clients reach at most one of them"))));
+      return false;
+    });
+  }
+  return problems;
+}
+
 std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverity least) {
   Problems problems = ProblemsOfNodes(facts);
   if (!facts.reached.ok()) {
-    problems.push_back(
-        MakeProblem("unreachable", absl::StrCat("no node responds: ", Cause(facts.reached)),
-                    absl::StrContains(facts.reached.message(), "this port doesn't serve")
-                        ? "If this is an embedded member, pass the address of its status server as --url"
-                        : "Check that the addresses are right and that the nodes are running; if the quorum has no "
-                          "leader, try --bootstrap-controller"));
+    problems.push_back(MakeProblem("unreachable", absl::StrCat("no node responds: ", Cause(facts.reached)),
+                                   RemedyForSilence(facts.reached)));
   }
   if (KafkaErrorOf(facts.leader) == kafka_errors::kClusterAuthorizationFailed) {
     return {MakeProblem("unreachable", "this user may not describe the cluster",

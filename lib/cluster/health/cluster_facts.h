@@ -146,6 +146,9 @@ bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replic
 // The problem of the lossy elections that nobody has confirmed, if there are any. Each node lists it among its own.
 std::vector<HealthProblem> ProblemsOfElections(const MetadataImage& image);
 
+// The listeners of broker `id` whose advertised address a running broker has too. Each node lists them among its own.
+std::vector<HealthProblem> ProblemsOfAddresses(const MetadataImage& image, NodeId id);
+
 // Returns the problems that are at least as severe as `least`, by severity and then in the order of KindsOfNodes.
 std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverity least = HealthSeverity::kWarning);
 

@@ -125,6 +125,12 @@ void Lifecycle::SetReady() {
   });
 }
 
+void Lifecycle::SetPassingFeatures(std::vector<FeatureRange> features) {
+  Post([features = std::move(features)](Lifecycle& self) {
+    if (std::exchange(self.passing_features_, features) != features) self.is_outdated_ = true;
+  });
+}
+
 void Lifecycle::BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
   Post([timeout, done = std::move(done)](Lifecycle& self) mutable {
     const bool runs = !self.shutdown_done_.empty();
@@ -187,20 +193,38 @@ void Lifecycle::SendDue() {
   }
 }
 
-void Lifecycle::SendRegistration() {
+BrokerRegistrationRequest Lifecycle::MakeRegistration() const {
   BrokerRegistrationRequest registration;
   registration.broker = options_.id;
   registration.cluster = options_.cluster_id;
   registration.incarnation = incarnation_;
   registration.endpoints = options_.endpoints;
   registration.features = options_.features;
+  registration.features.insert(registration.features.end(), passing_features_.begin(), passing_features_.end());
   registration.log_dirs = options_.log_dirs;
   registration.rack = options_.rack;
   // What this process acknowledged since its first registration is still here.
   registration.previous_epoch = ever_registered_ ? BrokerEpoch(INT64_MAX) : options_.previous_epoch;
+  return registration;
+}
+
+// It travels beside the heartbeats, so that its failure can't cost the session.
+void Lifecycle::AmendRegistration() {
+  if (!is_outdated_ || is_amending_) return;
+  is_outdated_ = false;
+  is_amending_ = true;
+  channel_->Register(MakeRegistration(), RequestTimeout(),
+                     [self = shared_from_this()](const absl::StatusOr<BrokerEpoch>& epoch) {
+                       self->Post([has_failed = !epoch.ok()](Lifecycle& me) {
+                         me.is_amending_ = false;
+                         me.is_outdated_ |= has_failed;
+                       });
+                     });
+}
+
+void Lifecycle::SendRegistration() {
   channel_->Register(
-      std::move(registration), RequestTimeout(),
-      [self = shared_from_this()](absl::StatusOr<BrokerEpoch> epoch) mutable {
+      MakeRegistration(), RequestTimeout(), [self = shared_from_this()](absl::StatusOr<BrokerEpoch> epoch) mutable {
         self->Post([epoch = std::move(epoch)](Lifecycle& me) mutable { me.OnRegistered(std::move(epoch)); });
       });
 }
@@ -271,6 +295,7 @@ void Lifecycle::OnHeartbeatReply(absl::StatusOr<BrokerHeartbeatResponse> reply) 
   }
   if (had_problem) Report();
   OnFenced(*reply);
+  AmendRegistration();
   if (hurry_) {
     SendDue();
   } else {

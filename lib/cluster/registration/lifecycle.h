@@ -95,6 +95,9 @@ class Lifecycle : public std::enable_shared_from_this<Lifecycle> {
   // The host is ready for clients. Until then every heartbeat asks to stay fenced.
   void SetReady();
 
+  // Registers these beside LifecycleOptions::features, after the next heartbeat. The broker keeps its epoch.
+  void SetPassingFeatures(std::vector<FeatureRange> features);
+
   // Asks to be relieved. `done` runs exactly once: OK when the controller has moved everything away (or nothing was
   // registered), kNoLeader when there is no controller to do so for a while, DeadlineExceeded after `timeout`,
   // kShuttingDown at Stop. Sends nothing afterwards. Called again meanwhile, it is the same shutdown, with the earlier
@@ -110,7 +113,9 @@ class Lifecycle : public std::enable_shared_from_this<Lifecycle> {
 
   void Post(absl::AnyInvocable<void(Lifecycle&) &&> action);
   void SendDue();
+  [[nodiscard]] BrokerRegistrationRequest MakeRegistration() const;
   void SendRegistration();
+  void AmendRegistration();
   void SendHeartbeat();
   void OnRegistered(absl::StatusOr<BrokerEpoch> epoch);
   void OnHeartbeatReply(absl::StatusOr<BrokerHeartbeatResponse> reply);
@@ -147,6 +152,9 @@ class Lifecycle : public std::enable_shared_from_this<Lifecycle> {
   // ---- On the executor only. ----
   LifecycleStatus status_;
   IncarnationId incarnation_;
+  std::vector<FeatureRange> passing_features_;
+  bool is_outdated_ = false;  // the registration may have other passing features
+  bool is_amending_ = false;
   bool started_ = false;
   bool stopped_ = false;
   bool ready_ = false;

@@ -172,7 +172,9 @@ void GroupMoves::OnChanged(uint64_t id, const VoterChange& change, const absl::S
   }
   // A leader that has removed itself can't look again.
   if (result.ok()) return has_left && move.has_target ? Finish(id, result) : Step(id);
-  ReasonOf(result) == Reason::kInvalidArgument ? Finish(id, result) : Retry(id, result);
+  if (ReasonOf(result) == Reason::kInvalidArgument) return Finish(id, result);
+  // The last attempt gets only the rest of the time, which may be too short to meet the obstacle again.
+  Retry(id, ReasonOf(result) == Reason::kDeadlineExceeded && !move.obstacle.ok() ? move.obstacle : result);
 }
 
 void GroupMoves::Retry(uint64_t id, absl::Status obstacle) {

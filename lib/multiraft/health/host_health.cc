@@ -78,8 +78,12 @@ std::vector<HealthProblem> HostSurvey::Observe(const HostDescription& host) cons
   for (const PeerHostStatus& peer : host.peers) {
     if (peer.up || !parts_.ports->links->IsHeld(peer.id)) continue;
     // The groups that need this host report their voter.
-    problems.push_back(MakeProblem(
-        owner, "host_down", absl::StrCat("host ", peer.id.value(), " at ", peer.endpoint.Address(), " is down")));
+    const std::string name = absl::StrCat("host ", peer.id.value(), " at ", peer.endpoint.Address());
+    const absl::Status refused = parts_.ports->links->RefusalBy(peer.id);
+    // A release that is too old has a problem of its own.
+    const bool is_refused = !refused.ok() && ReasonOf(refused) != Reason::kUnsupportedVersion;
+    problems.push_back(is_refused ? RefusedPeerProblem(owner, name, refused)
+                                  : MakeProblem(owner, "host_down", name + " is down"));
     const absl::Status refusal = quorum::CheckLevelFloor(peer.id, peer.known_level);
     if (peer.known_level > 0 && !refusal.ok())
       problems.push_back(MakeProblem(owner, "peer_too_old", std::string(refusal.message())));

@@ -162,6 +162,17 @@ absl::Status HostLinks::OnIntroduction(const PeerIntroduction& who) {
   return refusal;
 }
 
+void HostLinks::OnPeerRefused(NodeId peer, const absl::Status& why) {
+  const MutexLock lock(mutex_);
+  if (const auto link = links_.find(peer); link != links_.end()) link->second.refusal = why;
+}
+
+absl::Status HostLinks::RefusalBy(NodeId host) const {
+  const MutexLock lock(mutex_);
+  const auto link = links_.find(host);
+  return link == links_.end() ? absl::OkStatus() : link->second.refusal;
+}
+
 int16_t HostLinks::LevelOfAll() const {
   int16_t level = kQuorumLevelMax;
   const MutexLock lock(mutex_);
@@ -219,6 +230,7 @@ void HostLinks::SetConnected(NodeId host, bool connected) {
   Link& link = found->second;
   link.connected = link.owes_bundle = connected;
   link.unconnected_beats = 0;
+  if (connected) link.refusal = absl::OkStatus();
   const bool changed = Judge(host, link);
   if (connected) link.queue.Add(PackAddress(own_address_));
   lock.Unlock();

@@ -87,6 +87,8 @@ class HostLinks final : private PeerHandler {
   void Hold(NodeId host, const Endpoint& address);
   void Release(NodeId host);
   [[nodiscard]] bool IsHeld(NodeId host) const;
+  // Not OK if that host runs, but the connection is refused.
+  [[nodiscard]] absl::Status RefusalBy(NodeId host) const;
   // A third host reaches this one at `address`. The link is kept like that of a host that has connected by itself.
   void Introduce(NodeId host, const Endpoint& address);
   // A host that is held has registered this address.
@@ -116,6 +118,7 @@ class HostLinks final : private PeerHandler {
     int holds = 0;
     int unconnected_beats = 0;
     bool connected = false;
+    absl::Status refusal = {};
 
     // What has come from the peer.
     IncarnationId life = {};
@@ -156,6 +159,7 @@ class HostLinks final : private PeerHandler {
   void OnPeerMessagePart(const PeerMessagePart& part) override;
   void OnPeerConnected(NodeId peer) override { SetConnected(peer, true); }
   void OnPeerDisconnected(NodeId peer) override { SetConnected(peer, false); }
+  void OnPeerRefused(NodeId peer, const absl::Status& why) override;
   absl::Status OnIntroduction(const PeerIntroduction& who) override;
 
   void SetConnected(NodeId host, bool connected);

@@ -2,9 +2,14 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/problem_kinds.h"
+#include "raft/history.h"
 
 namespace quorate::quorum {
 namespace {
@@ -18,19 +23,52 @@ std::string StuckDiskText(const EngineContext& context) {
                       absl::FormatDuration(absl::Trunc(context.Now() - *since, absl::Milliseconds(1))));
 }
 
+size_t CountReachedVoters(const EngineContext& context, const PeerLinks& peers) {
+  return static_cast<size_t>(std::ranges::count_if(context.core->voters(), [&](const Voter& voter) {
+    return voter.key.id == context.options.self.id || peers.IsConnected(voter.key.id);
+  }));
+}
+
+// Only a replica with records can name a directory to recover from.
+std::string RemedyForEmptyVoters(const EngineContext& context) {
+  const std::string place = context.core->log_end().end > Offset(0) ? context.dependencies.log->place() : "";
+  const bool is_plain = std::ranges::all_of(
+      place, [](char c) { return absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("/._-", c); });
+  return absl::StrCat(
+      "Restart the empty voters on their volumes. Only if those are lost for good, stop all nodes, and on each "
+      "survivor run quorate member recover ",
+      place.empty() || !is_plain ? "DIR" : place, ", which shows what a recovery would lose");
+}
+
 }  // namespace
+
+HealthProblem NoLeaderProblem(const EngineContext& context, const PeerLinks& peers) {
+  std::string cause = NoLeaderText(context, peers);
+  // A group's host knows why its links are down, and has remedies of its own.
+  if (context.core == nullptr || context.tenancy.sharing().placement)
+    return MakeProblem(context.owner, "no_leader", std::move(cause));
+  if (const std::optional<HealthProblem> refusal = peers.RefusalByAnyVoter())
+    return MakeProblem("no_leader", std::move(cause), refusal->remedy);
+  if (absl::StrContains(context.core->missing_records(), raft::kTooManyEmptyVoters))
+    return MakeProblem("no_leader", std::move(cause), RemedyForEmptyVoters(context));
+  const size_t voters = context.core->voters().size();
+  if (voters > 0 && CountReachedVoters(context, peers) == voters)
+    return MakeProblem("no_leader/reached", std::move(cause));
+  if (context.core->log_end().end == Offset(0)) return MakeProblem("no_leader/empty", std::move(cause));
+  return MakeProblem(context.owner, "no_leader", std::move(cause));
+}
 
 std::string NoLeaderText(const EngineContext& context, const PeerLinks& peers) {
   if (context.core == nullptr && !context.damage.empty()) return "no leader is known: " + context.damage;
   if (context.core == nullptr) return "no leader is known: this node hasn't opened its log yet";
   const std::vector<Voter>& voters = context.core->voters();
+  const std::optional<HealthProblem> refusal = peers.RefusalByAnyVoter();
+  const std::string refused = refusal.has_value() ? "; " + refusal->message : "";
   if (voters.empty()) {
     return absl::StrCat("no leader is known: node ", context.options.self.id.value(),
-                        " has not heard from any voter yet; it looks for them at its bootstrap servers");
+                        " has not heard from any voter yet; it looks for them at its bootstrap servers", refused);
   }
-  const auto reachable = std::count_if(voters.begin(), voters.end(), [&](const Voter& voter) {
-    return voter.key.id == context.options.self.id || peers.IsConnected(voter.key.id);
-  });
+  const size_t reachable = CountReachedVoters(context, peers);
   std::string missing = context.core->missing_records();
   for (const HealthProblem& problem : context.problems.List()) {
     if (problem.kind == "listens_elsewhere") absl::StrAppend(&missing, missing.empty() ? "" : "; ", problem.message);
@@ -39,7 +77,7 @@ std::string NoLeaderText(const EngineContext& context, const PeerLinks& peers) {
   return absl::StrCat(
       leads ? "the leader isn't ready" : "no leader is known", ": node ", context.options.self.id.value(), " (",
       ToString(context.core->role()), ", epoch ", context.core->epoch().value(), ") reaches ", reachable, " of ",
-      voters.size(), " voters, a majority is ", voters.size() / 2 + 1, StuckDiskText(context),
+      voters.size(), " voters, a majority is ", voters.size() / 2 + 1, refused, StuckDiskText(context),
       missing.empty() ? "" : "; ", missing, leads ? "; a new leader must first commit and apply its whole log" : "");
 }
 

@@ -15,6 +15,8 @@ namespace quorate::quorum {
 
 // Begins with "no leader is known: ", or on the leader with "the leader isn't ready: ".
 std::string NoLeaderText(const EngineContext& context, const PeerLinks& peers);
+// That text, with the remedy for its cause.
+HealthProblem NoLeaderProblem(const EngineContext& context, const PeerLinks& peers);
 
 }  // namespace quorate::quorum
 

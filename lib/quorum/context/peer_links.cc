@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/message_kinds.h"
+#include "base/problem_kinds.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/context/inline_executor.h"
@@ -127,6 +128,7 @@ void PeerLinks::OnPeerMessagePart(const PeerMessagePart& part) {
 void PeerLinks::OnPeerConnected(NodeId peer) {
   context_.RunUnlessStopped([this, peer] {
     connected_.insert(peer);
+    refusing_peers_.erase(peer);
     const auto log = [&](absl::string_view lasts) { LogPeer("peer_connected", peer, lasts); };
     const auto lost = lost_peers_.find(peer);
     lost == lost_peers_.end() ? log("") : lost->second.Ends(context_.Now(), log);
@@ -146,6 +148,37 @@ void PeerLinks::OnPeerDisconnected(NodeId peer) {
   });
 }
 
+void PeerLinks::OnPeerRefused(NodeId peer, const absl::Status& why) {
+  context_.RunUnlessStopped([this, peer, why] {
+    if (peer == context_.options.self.id) {
+      // Nothing says that the other process has stopped. While it runs, it connects again every few seconds.
+      const Instant until = context_.Now() + absl::Seconds(6);
+      refusals_.Note(context_.Now(), MakeProblem("id_shared", std::string(why.message())), /*subject=*/{},
+                     [this, until] { return context_.Now() < until; });
+    } else if (why.ok()) {
+      refusing_peers_.erase(peer);
+    } else {
+      refusing_peers_[peer] = why;
+    }
+  });
+}
+
+std::optional<HealthProblem> PeerLinks::RefusalBy(NodeId peer) const {
+  const auto found = refusing_peers_.find(peer);
+  if (found == refusing_peers_.end() || IsConnected(peer)) return std::nullopt;
+  return RefusedPeerProblem(context_.owner, peer < kNoNode ? "a bootstrap server" : absl::StrCat("node ", peer.value()),
+                            found->second);
+}
+
+std::optional<HealthProblem> PeerLinks::RefusalByAnyVoter() const {
+  if (refusing_peers_.empty()) return std::nullopt;
+  if (context_.core->voters().empty()) return RefusalBy(refusing_peers_.begin()->first);
+  for (const Voter& voter : context_.core->voters()) {
+    if (std::optional<HealthProblem> refusal = RefusalBy(voter.key.id)) return refusal;
+  }
+  return std::nullopt;
+}
+
 void PeerLinks::LogPeer(absl::string_view event, NodeId peer, absl::string_view lasts) const {
   // A negative id stands for an address, which the transport logs.
   if (peer.value() < 0 || !context_.dependencies.log_sink->Enabled(LogLevel::kInfo)) return;
@@ -160,6 +193,7 @@ void PeerLinks::Send(raft::Effects& effects) {
     } else {
       connected_.erase(peer.id);
       lost_peers_.erase(peer.id);
+      refusing_peers_.erase(peer.id);
       context_.dependencies.transport->ForgetPeer(peer.id);
     }
   }

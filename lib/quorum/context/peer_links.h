@@ -100,6 +100,10 @@ class PeerLinks final : public PeerHandler {
   [[nodiscard]] LeastVersion FindLeastVersion() const;
   [[nodiscard]] bool IsConnected(NodeId peer) const { return connected_.contains(peer); }
   [[nodiscard]] std::vector<HealthProblem> Problems() const { return refusals_.List(context_.Now()); }
+  // Why a running peer isn't connected, if that is known.
+  [[nodiscard]] std::optional<HealthProblem> RefusalBy(NodeId peer) const;
+  // The same for any voter, or for a bootstrap server while no voter is known.
+  [[nodiscard]] std::optional<HealthProblem> RefusalByAnyVoter() const;
   PeerVersions& versions() { return versions_; }
 
  private:
@@ -108,6 +112,7 @@ class PeerLinks final : public PeerHandler {
   void OnPeerMessagePart(const PeerMessagePart& part) override;
   void OnPeerDisconnected(NodeId peer) override;
   void OnPeerConnected(NodeId peer) override;
+  void OnPeerRefused(NodeId peer, const absl::Status& why) override;
   absl::Status OnIntroduction(const PeerIntroduction& who) override;
 
   bool Admits(const Message& message);
@@ -120,6 +125,7 @@ class PeerLinks final : public PeerHandler {
 
   std::set<NodeId> connected_;  // peers that we have a connection to
   std::map<NodeId, LastingCondition> lost_peers_;
+  std::map<NodeId, absl::Status> refusing_peers_;
   LastingCondition refused_peers_;
   RecentProblems refusals_;
   PeerVersions versions_;  // thread-safe

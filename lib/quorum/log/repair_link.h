@@ -80,6 +80,7 @@ class RepairLink final : public PeerHandler {
   void OnPeerMessagePart(const PeerMessagePart& part) override { others_->OnPeerMessagePart(part); }
   void OnPeerDisconnected(NodeId peer) override { others_->OnPeerDisconnected(peer); }
   void OnPeerConnected(NodeId peer) override { others_->OnPeerConnected(peer); }
+  void OnPeerRefused(NodeId peer, const absl::Status& why) override { others_->OnPeerRefused(peer, why); }
   absl::Status OnIntroduction(const PeerIntroduction& who) override { return others_->OnIntroduction(who); }
 
   DirectSender& sender_;

@@ -14,6 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "quorate/backup.h"
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
 #include "quorum/pending.h"
@@ -113,6 +114,11 @@ class CommitSink {
   virtual void Judged(Offset /*offset*/, bool /*differs*/, Task done) { std::move(done)(); }
   // Reports that the disk needs the space that the database's views pin (DiskRoom::revokes_views).
   virtual void RevokeViews(const absl::Status& /*cause*/) {}
+  // QuorumNode::Backup, for a host, which knows only the engine.
+  virtual void Backup(const std::string& /*directory*/, absl::Duration /*timeout*/,
+                      absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) {
+    std::move(done)(absl::UnimplementedError("this replica takes no backups"));
+  }
   // Reports that a shutdown has begun, which may be that of the node's host.
   virtual void Stopping() {}
   // Reports that the node has halted itself. The sink gets no further calls.

@@ -148,6 +148,8 @@ class QuorumMemberImpl final : public QuorumMember {
     MemberService::Parts parts = ServicePartsOf(options);
     parts.node = node_.get();
     parts.port = listener_.get();
+    parts.files = options.storage.files == nullptr ? PosixFileSystem() : options.storage.files;
+    parts.directory = parts.files->AbsolutePath(options.storage.path).value_or(options.storage.path);
     parts.make_rpc_client = [tls = parts.tls, grpc = network.grpc]() -> absl::StatusOr<std::unique_ptr<RpcClient>> {
       if (grpc != nullptr) return grpc({.tls = tls}).make_rpc();
       return NewTcpRpcClient({.tls = tls});

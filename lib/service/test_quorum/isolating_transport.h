@@ -40,6 +40,7 @@ class IsolatingTransport final : public Transport, private PeerHandler {
   }
   void OnPeerDisconnected(NodeId peer) override { handler_->OnPeerDisconnected(peer); }
   void OnPeerConnected(NodeId peer) override { handler_->OnPeerConnected(peer); }
+  void OnPeerRefused(NodeId peer, const absl::Status& why) override { handler_->OnPeerRefused(peer, why); }
   absl::Status OnIntroduction(const PeerIntroduction& introduction) override {
     return handler_->OnIntroduction(introduction);
   }

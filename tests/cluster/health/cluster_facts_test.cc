@@ -96,6 +96,15 @@ TEST_CASE("The remedy for an offline partition names only the brokers that are d
   CHECK(absl::StartsWith(FindProblems(facts).at(0).remedy, "Bring back broker 1;"));
 }
 
+TEST_CASE("The remedy for an expired certificate is a new file, and no restart", "[http]") {
+  const absl::Status expired = absl::UnavailableError("the TLS handshake failed: certificate has expired");
+  ClusterFacts facts;
+  facts.brokers = {{.id = NodeId(1), .reached = expired}};
+  CHECK(absl::StartsWith(FindProblems(facts).at(0).remedy, "Replace the file of the expired certificate"));
+  facts.reached = expired;
+  CHECK(absl::StartsWith(FindProblems(facts).at(0).remedy, "Replace the file of the expired certificate"));
+}
+
 TEST_CASE("No remedy replaces a broker that an offline partition waits for", "[http]") {
   ClusterFacts facts;
   facts.brokers = {{NodeId(1), /*fenced=*/true}, {NodeId(2)}};

@@ -59,6 +59,13 @@ struct Settings {
   void FillFounding(Founding* founding) const {
     if (Has("never_founds")) *founding = Founding::kNever;
   }
+  // The hosts of release 1.1 lack the option.
+  template <typename Options>
+  void FillAdmin(Options* options) const {
+    if constexpr (requires { options->admin; }) {
+      if (Has("admin")) options->admin = AdminCommands();
+    }
+  }
   void FillGroup(QuorumOptions* options) const {
     FillFounding(&options->founding);
     if (Has("level")) options->level_max = Number("level");

@@ -16,6 +16,7 @@ class HostEntry final : public EntryPoint {
       ids_.push_back(*ParseClusterId(absl::StrCat(kTopic, "-", partition)));
     QuorumHostOptions options;
     settings.Fill(&options);
+    settings.FillAdmin(&options);
     options.http = StatusServer(settings.Text("http"));
     if (settings.Has("level")) options.level_max = settings.Number("level");
     auto host = QuorumHost::Open(std::move(options));

@@ -10,6 +10,7 @@ class MemberEntry final : public EntryPoint {
   absl::Status Open(const Settings& settings) override {
     QuorumMemberOptions options;
     settings.Fill(&options);
+    settings.FillAdmin(&options);
     settings.FillGroup(&options.quorum);
     options.http = StatusServer(settings.Text("http"));
     ledger_ = NewLedger(settings.Database(settings.Text("data") + "-database"));

@@ -4,7 +4,8 @@ set(entry_point_sources client.cc cluster.cc faults.cc host.cc ledger.cc load.cc
   shortages.cc)
 list(TRANSFORM entry_point_sources PREPEND ${CMAKE_CURRENT_LIST_DIR}/)
 add_executable(entry_point ${entry_point_sources})
-target_link_libraries(entry_point PRIVATE quorate::node quorate::service quorate::status quorate::multiraft quorate_build_flags)
+target_link_libraries(entry_point PRIVATE quorate::node quorate::service quorate::status quorate::multiraft
+  quorate::requests quorate_build_flags)
 
 function(entry_point_database database definition)
   set(exists $<TARGET_EXISTS:quorate_${database}>)

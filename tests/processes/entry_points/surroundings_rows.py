@@ -21,7 +21,7 @@ def is_active_controller(service: Service, node: int) -> bool:
 def leads_a_quorum(service: Service, node: int, witness: int) -> bool:
     if is_active_controller(service, node):
         return True
-    partitions = range(service.partitions if service.kind != "node" else 0)
+    partitions = range(service.partitions)
     return any(int(service[witness].ask("leader", partition).must()) == node for partition in partitions)
 
 

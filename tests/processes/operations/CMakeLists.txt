@@ -25,7 +25,7 @@ add_test(NAME operations_file_systems COMMAND ${python} -B ${CMAKE_CURRENT_SOURC
 list(APPEND tests operations_file_systems)
 add_test(NAME operations_migrate COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/migrate.py $<TARGET_FILE:quorate>)
 list(APPEND tests operations_migrate)
-foreach(script audit client_users directory_moves edited_settings link_outages live_settings mounts probes reporting swapped_addresses tokens)
+foreach(script audit client_users directory_moves edited_settings link_outages live_settings mounts probes remedies reporting swapped_addresses tokens)
   add_test(NAME operations_${script} COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py $<TARGET_FILE:quorate>)
   list(APPEND tests operations_${script})
 endforeach()

@@ -110,7 +110,7 @@ def advice_for_members() -> None:
         nodes.format(2, 3)
         nodes.start(2, 3)
         wait_until("a node advises a recovery", lambda: nodes.any_log_has("on a node that has the records"))
-        require(nodes.any_log_has("has the records (for a member: quorate member recover)"), "a member can't follow it")
+        require(nodes.any_log_has("quorate member recover on a node that has"), "a member can't follow it")
 
 
 if __name__ == "__main__":

@@ -70,7 +70,7 @@ def mentions(nodes: Containers, node: int, word: bytes) -> bool:
 
 
 def names_recovery(nodes: Containers, node: int) -> bool:
-    return re.search("started empty.*recover-quorum", nodes.log(node, nodes.log_offsets[node])) is not None
+    return re.search("started empty.*member recover", nodes.log(node, nodes.log_offsets[node])) is not None
 
 
 def found(nodes: Containers) -> None:
@@ -177,7 +177,7 @@ def recover_from_survivor(nodes: Containers) -> None:
     """Follows the manual, which proves that node 1 still has the metadata, and none of another cluster."""
     nodes.wipe(2, 3)
     nodes.kill(1)
-    nodes.run(nodes.program, "storage", "recover-quorum", "-c", nodes.write_config(1), "--execute")
+    nodes.run(nodes.program, "member", "recover", "-c", nodes.write_config(1), "--execute")
     nodes.start(*IDS)
     await_topic(nodes, "orders", *IDS)
     require("foreign" not in nodes.topics(1), "the survivor has taken records of the other cluster")
@@ -188,7 +188,7 @@ def two_empty_beside_survivor(nodes: Containers, snapshot: bool) -> None:
     nodes.wipe(2, 3)
     nodes.start(2, 3)
     require_no_leader(nodes, 2, 3)
-    wait_until("every node names recover-quorum", lambda: all(names_recovery(nodes, node) for node in IDS))
+    wait_until("every node names member recover", lambda: all(names_recovery(nodes, node) for node in IDS))
     # The empty nodes remember that they have heard of the cluster.
     nodes.kill(*IDS)
     nodes.start(2, 3)
@@ -204,7 +204,7 @@ def two_empty_demand_all_answers(nodes: Containers) -> None:
     nodes.start(2, 3)
     require_no_leader(nodes, 2, 3)
     nodes.start(1)
-    wait_until("the survivor names recover-quorum", lambda: names_recovery(nodes, 1))
+    wait_until("the survivor names member recover", lambda: names_recovery(nodes, 1))
 
 
 def two_empty_while_survivor_is_silent(nodes: Containers, snapshot: bool) -> None:
@@ -270,7 +270,7 @@ def growth_by_a_longer_list(nodes: Containers) -> None:
     def name_the_steps() -> bool:
         nodes.require_running()
         require(not nodes.is_ready(2) and not nodes.is_ready(3), "a new node is ready, although it doesn't vote")
-        return all("add-controller" in nodes.get(node, "/health/ready")[1] for node in (2, 3))
+        return all("quorate member set" in nodes.get(node, "/health/ready")[1] for node in (2, 3))
 
     wait_until("the new nodes say how they become voters", name_the_steps)
     nodes.stop(1)

@@ -153,7 +153,7 @@ def lost_controllers(instances: Instances, client: Client) -> None:
     wait_until("the groups wait", lambda: {each["state"] for each in instances.partitions()} == {"no_majority"})
     instances.expect(0, "continues on instance 1", "partitions", "recover", *TOPIC, "--execute")
     instances.expect(0, "are confirmed", "cluster", "confirm-recovery")
-    instances.tool("brokers", "decommission", 4, "--allow-fewer-replicas")  # as health advises
+    instances.tool("brokers", "decommission", 4, "--allow-fewer-replicas")
     instances.wait_until_healthy()
     client.check()
 

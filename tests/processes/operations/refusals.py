@@ -463,7 +463,7 @@ def dedicated_controller(nodes: Single) -> None:
     nodes.broker_ports[2], nodes.format_options = 0, []
     nodes.format(2)
     nodes.start(2)
-    nodes.await_problem("voter_lost", "add it (quorate metadata-quorum add-controller", "Replace no other disk")
+    nodes.await_problem("voter_lost", "add it (quorate member set", "Replace no other disk")
     nodes.tool("metadata-quorum", "--command-config", nodes.write_config(2), "add-controller")
     nodes.await_health()
 

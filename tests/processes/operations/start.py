@@ -221,7 +221,7 @@ def check_containers(folder: Path) -> None:
             "the error for a changed CLUSTER_ID doesn't name the stored cluster id")
     require("Java classes" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache),
             "the error for a custom authorizer doesn't mention 'Java classes'")
-    require("\n  process.roles=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"),
+    require("\n  KAFKA_PROCESS_ROLES=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"),
             "the error for a ZooKeeper configuration doesn't suggest process.roles")
 
     dynamic = apache | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "", "KAFKA_LOG_DIRS": str(folder / "dynamic"),

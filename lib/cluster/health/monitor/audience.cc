@@ -14,7 +14,7 @@ constexpr absl::string_view kKindsWithoutNames[] = {
     "broker_fenced",         "broker_silent", "brokers_down",    "certificate_expiring", "certificate_refused",
     "controller_not_voting", "disk_low",      "instance_absent", "issuer_keys_missing",  "issuer_unreachable",
     "listens_elsewhere",     "no_brokers",    "no_quorum",       "node_login_failed",    "not_serving",
-    "recovery_unconfirmed",  "two_voters",    "voter_lost"};
+    "recovery_unconfirmed",  "two_voters",    "voter_lost",      "address_shared",       "id_shared"};
 
 // It has none of the original's text, and fails the same probes.
 HealthProblem StandInFor(const HealthProblem& hidden) {

@@ -145,7 +145,11 @@ std::vector<HealthProblem> NodeHealth::ProblemsBesideServers() const {
 std::vector<HealthProblem> NodeHealth::Problems() const {
   std::vector<HealthProblem> problems = ProblemsBesideServers();
   AppendProblems(sources_.of_servers(), &problems);
-  if (sources_.node->status().running) AppendProblems(single_copies_.Problems(*sources_.node->image()), &problems);
+  if (sources_.node->status().running) {
+    const MetadataImagePtr image = sources_.node->image();
+    AppendProblems(single_copies_.Problems(*image), &problems);
+    AppendProblems(http::ProblemsOfAddresses(*image, options_.id), &problems);
+  }
   SortProblems(&problems);
   return problems;
 }

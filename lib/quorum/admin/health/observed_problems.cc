@@ -33,8 +33,7 @@ std::optional<HealthProblem> FindMissingStep(const ObservedMember& member) {
   // A member looks for the leader only after the repair of its start.
   if (member.context.core == nullptr && !member.context.damage.empty())
     return MakeProblem("no_leader/repair", NoLeaderText(member.context, member.peers));
-  if (member.quorum.leader == kNoNode)
-    return MakeProblem(owner, "no_leader", NoLeaderText(member.context, member.peers));
+  if (member.quorum.leader == kNoNode) return NoLeaderProblem(member.context, member.peers);
   std::string backlog = member.catch_up.Describe();
   if (!member.quorum.not_ready.empty() && !IsRemovedBroker(member)) {
     return MakeProblem(owner, "not_voting",
@@ -107,7 +106,7 @@ void ObserveOtherVoters(const ObservedMember& member, std::vector<HealthProblem>
   for (const ReplicaStatus& voter : member.quorum.voters) {
     if (voter.key.id == self) continue;
     if (!ReachesVoter(member, voter.key.id)) {
-      problems->push_back(UnreachableVoter(member.context.owner, self, voter.key));
+      problems->push_back(UnreachableVoter(member.context, member.peers, voter.key));
     } else if (member.quorum.role == ReplicaRole::kLeader && TrailsLeader(member, voter)) {
       problems->push_back(
           MakeProblem("voter_behind", absl::StrCat("voter ", voter.key.id.value(), " is behind the leader")));

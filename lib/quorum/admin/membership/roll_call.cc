@@ -1,6 +1,8 @@
 #include "quorum/admin/membership/roll_call.h"
 
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/little_endian.h"
@@ -10,12 +12,24 @@ namespace {
 
 bool IsQuorumOfNodes(QuorumOwner owner) { return owner == QuorumOwner::kController || owner == QuorumOwner::kBroker; }
 
+std::string UnreachableText(NodeId self, const ReplicaKey& voter) {
+  return absl::StrCat("node ", self.value(), " has no connection to voter ", voter.id.value());
+}
+
 }  // namespace
 
 HealthProblem UnreachableVoter(QuorumOwner owner, NodeId self, const ReplicaKey& voter) {
-  const std::string cause = absl::StrCat("node ", self.value(), " has no connection to voter ", voter.id.value());
-  if (IsQuorumOfNodes(owner)) return MakeProblem("voter_unreachable", cause, RemedyForLostController(voter));
-  return MakeProblem(owner, "voter_unreachable", cause);
+  return MakeProblem(owner, "voter_unreachable", UnreachableText(self, voter));
+}
+
+HealthProblem UnreachableVoter(const EngineContext& context, const PeerLinks& peers, const ReplicaKey& voter) {
+  if (std::optional<HealthProblem> refusal = peers.RefusalBy(voter.id)) return *std::move(refusal);
+  const NodeId self = context.options.self.id;
+  // Only a leader can remove a voter.
+  if (!IsQuorumOfNodes(context.owner) || context.core->leader().id == kNoNode)
+    return UnreachableVoter(context.owner, self, voter);
+  return MakeProblem("voter_unreachable", UnreachableText(self, voter),
+                     RemedyForLostController(voter, context.core->voters().size()));
 }
 
 std::vector<ReplicaKey> RollCall::Ask(Instant now, bool wants_problems) {
@@ -38,7 +52,7 @@ RollResult RollCall::Call() {
   std::vector<HealthProblem> unreachable;
   for (const Voter& voter : context_.core->voters()) {
     if (voter.key.id != self && !peers_.IsConnected(voter.key.id))
-      unreachable.push_back(UnreachableVoter(context_.owner, self, voter.key));
+      unreachable.push_back(UnreachableVoter(context_, peers_, voter.key));
   }
   return roll_->Expect(now, Ask(now, /*wants_problems=*/true), std::move(unreachable));
 }

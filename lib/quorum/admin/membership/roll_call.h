@@ -46,6 +46,8 @@ class RollCall {
 };
 
 HealthProblem UnreachableVoter(QuorumOwner owner, NodeId self, const ReplicaKey& voter);
+// The same, with the cause and the remedy that the engine knows. Use it on the strand.
+HealthProblem UnreachableVoter(const EngineContext& context, const PeerLinks& peers, const ReplicaKey& voter);
 
 // For any thread. An application's own subclass of QuorumNode has no roll call.
 RollResult CallRoll(const QuorumNode& node);

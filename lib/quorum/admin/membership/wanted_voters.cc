@@ -250,8 +250,19 @@ void WantedVoters::Step(Move move) {
       std::move(move.reply)(std::string());
     });
   }
+  move.changing = (*next)->voter;
   calls_.ChangeVoters(**next, {.timeout = timeout}, [this, move = std::move(move)](absl::Status changed) mutable {
     move.changed_at = context_.Now();
+    // The last attempt gets only the rest of the time, which may be too short to meet the obstacle again.
+    if (ReasonOf(changed) == Reason::kDeadlineExceeded && !move.obstacle.ok()) {
+      changed = move.obstacle;
+    } else if (ReasonOf(changed) == Reason::kDeadlineExceeded && !move.changing.endpoints.empty()) {
+      changed =
+          MakeError(Reason::kDeadlineExceeded, OutcomeOf(changed),
+                    absl::StrCat("node ", move.changing.key.id.value(), " at ",
+                                 move.changing.endpoints.front().Address(), " wasn't added: ", changed.message()));
+    }
+    move.obstacle = changed;
     Continue(std::move(move), std::move(changed));
   });
 }

@@ -53,6 +53,8 @@ class WantedVoters {
     Offset goal = kNoOffset;  // what was committed when the move began
     std::vector<NodeId> newcomers = {};
     std::map<ReplicaKey, Instant> keeps_up_since = {};
+    Voter changing = {};
+    absl::Status obstacle = {};  // why the last change failed
   };
 
   void Serve(absl::string_view request, absl::Duration timeout, LeaderCallServer::Reply reply);

@@ -150,6 +150,9 @@ absl::StatusOr<BackupPart> ReadBackupPart(FileSystem* files, const std::string& 
 
 absl::Status WriteBackupPart(FileSystem* files, const std::string& directory, uint64_t position,
                              const BackupPart& part) {
+  if (absl::Status made = position == 0 ? storage::CreateDirectoryDurably(files, directory) : absl::OkStatus();
+      !made.ok())
+    return made;
   const auto state = BackupStateFile::Open(files, directory, OpenMode::kOpenOrCreate);
   if (!state.ok()) return state.status();
   if (position > (*state)->size()) return BadBackup(directory, "a part of its state is missing");

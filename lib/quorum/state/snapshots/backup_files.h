@@ -60,7 +60,7 @@ struct BackupPart {
   std::optional<std::string> manifest = {};  // in the last part
 };
 absl::StatusOr<BackupPart> ReadBackupPart(FileSystem* files, const std::string& directory, uint64_t position);
-// `directory` exists. A part may be repeated. Call VerifyBackup after the last one.
+// The first part creates `directory`. A part may be repeated. Call VerifyBackup after the last one.
 absl::Status WriteBackupPart(FileSystem* files, const std::string& directory, uint64_t position,
                              const BackupPart& part);
 
