@@ -420,6 +420,8 @@ HostVersion Engine::LowestHostVersion() {
 QuorumDescription Engine::Describe() {
   QuorumDescription out;
   context_.strand.RunAndWait([&] {
+    // A sole voter has no deadlines, so its timer doesn't look.
+    if (context_.core != nullptr && context_.fault.ok() && !context_.stopped) shared_ids_.OnTime(Now());
     out = DescribeQuorum(context_, feed_);
     out.priority = priority_;
     out.level = level_gate_.level();

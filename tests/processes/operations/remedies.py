@@ -90,6 +90,23 @@ def used_id(nodes: Nodes) -> None:
 
 
 @case
+def used_id_beside_a_sole_controller(nodes: Nodes) -> None:
+    voter = {"controller.quorum.voters": f"1@127.0.0.1:{nodes.controller_ports[1]}"}
+    nodes.settings[1] |= voter
+    for node in (2, 3):
+        nodes.settings[node] |= voter | {"node.id": 2, "process.roles": "broker",
+                                         "listeners": f"PLAINTEXT://127.0.0.1:{nodes.broker_ports[node]}"}
+    nodes.format(*IDS)
+    nodes.start(1, 2)
+    health = Health(nodes.program, "--bootstrap-server", f"127.0.0.1:{nodes.broker_ports[1]}")
+    wait_until("broker 2 runs", lambda: "ready after" in nodes.log(2), PATIENCE_S)
+    nodes.start(3)
+    health.await_problem("id_shared", "the id 2")
+    nodes.kill(3)
+    health.await_passing()
+
+
+@case
 def refused_by_acls(nodes: Nodes) -> None:
     for node in IDS:
         nodes.settings[node] |= {"authorizer.class.name": AUTHORIZER, "super.users": "User:admin",
