@@ -139,7 +139,8 @@ TEST_CASE("authorize_admin needs tls", "[requests]") {
   auto options = sole.Common<QuorumHostOptions>();
   options.tls.reset();
   options.authorize_admin = [](const MemberAccess& /*access*/) { return true; };
-  CHECK(ReasonOf(QuorumHost::Open(std::move(options)).status()) == Reason::kInvalidArgument);
+  const absl::Status opened = QuorumHost::Open(std::move(options)).status();
+  CHECK(ReasonOf(opened) == Reason::kInvalidArgument);
 }
 
 TEST_CASE("A restore that a stopped host refuses leaves its replica as it is", "[requests]") {
