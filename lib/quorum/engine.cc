@@ -420,6 +420,8 @@ HostVersion Engine::LowestHostVersion() {
 QuorumDescription Engine::Describe() {
   QuorumDescription out;
   context_.strand.RunAndWait([&] {
+    // A sole voter has no deadlines, so its timer doesn't look.
+    if (context_.core != nullptr && context_.fault.ok() && !context_.stopped) shared_ids_.OnTime(Now());
     out = DescribeQuorum(context_, feed_);
     out.priority = priority_;
     out.level = level_gate_.level();
@@ -661,6 +663,7 @@ void Engine::OnTimer() {
   feed_.WatchApply();
   peers_.AgreeOnHostVersion();
   calls_.OnTime(now);
+  if (context_.fault.ok()) shared_ids_.OnTime(now);
   if (takes_member_calls_ && context_.fault.ok()) {
     clocks_.OnTime(now);
     wanted_voters_.OnTime(now);

@@ -1,4 +1,6 @@
 // `quorate partitions` describes, compares, recovers, backs up and restores the partitions of a Raft topic.
+#include "cli/admin/partitions_command.h"
+
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -176,6 +178,18 @@ int RunResumeMessages(const PartitionsArgs& args, AdminClient& admin, const Cont
   return ActOnMessages(args, admin, context, ResumeMessages, "Messages that go on");
 }
 
+int RunPartitionsBackup(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
+  return ShowTopicBackup(BackUpTopic(admin, args.topic, args.directory, args.backup), "The backup is complete.",
+                         context);
+}
+
+int RunPartitionsRestore(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
+  return ShowTopicBackup(RestoreTopic(admin, args.topic, args.directory, args.restore), "The topic is restored.",
+                         context);
+}
+
+}  // namespace
+
 int ShowTopicBackup(const absl::StatusOr<TopicBackupInfo>& backup, absl::string_view verdict, const Context& context) {
   if (!backup.ok()) return Fail(context, backup.status().message());
   *context.out << "Topic:      " << ReadableText(backup->topic) << "\nPartitions: " << backup->partitions
@@ -188,17 +202,13 @@ int ShowTopicBackup(const absl::StatusOr<TopicBackupInfo>& backup, absl::string_
   return kExitOk;
 }
 
-int RunPartitionsBackup(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
-  return ShowTopicBackup(BackUpTopic(admin, args.topic, args.directory, args.backup), "The backup is complete.",
-                         context);
+int RecoverTopic(const ConnectionArgs& connection, const std::string& topic, bool execute, const Context& context) {
+  PartitionsArgs args;
+  args.topic = topic;
+  args.execute = execute;
+  const auto admin = ConnectToInstances(context, connection);
+  return admin.ok() ? RunPartitionsRecover(args, **admin, context) : Fail(context, admin.status());
 }
-
-int RunPartitionsRestore(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
-  return ShowTopicBackup(RestoreTopic(admin, args.topic, args.directory, args.restore), "The topic is restored.",
-                         context);
-}
-
-}  // namespace
 
 void AddPartitionsCommand(CLI::App* app, Context* context) {
   CLI::App* partitions =
