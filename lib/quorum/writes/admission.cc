@@ -134,7 +134,9 @@ void Admission::Hold() {
   proposals_.HoldQueued();
   held_until_ = now_ + kOverloadDelay;
   // A round of many groups, each with a patient caller's backlog, takes longer than a timer or a hasty caller can wait.
-  const bool is_urgent = proposals_.first_queued().skips_queue || proposals_.most_urgent().deadline <= now_ + kHoldMax;
+  // Proposals that have returned from a trial are queued, but not held.
+  const bool is_urgent = proposals_.first_queued().skips_queue ||
+                         (proposals_.has_held() && proposals_.most_urgent().deadline <= now_ + kHoldMax);
   if (is_urgent && context_.turns.Awaits(Work::kWindow)) context_.turns.HurryForWindow();
 }
 
