@@ -632,6 +632,8 @@ TEST_CASE("A worker that doesn't answer fails no description of partitions", "[s
   options.address = {"", "127.0.0.1", static_cast<uint16_t>(site.ports[2])};
   options.listener.bind.port = static_cast<uint16_t>(site.ports[3]);
   const sockaddr_in address{AF_INET, htons(options.address.port), {htonl(INADDR_LOOPBACK)}, {}};
+  const int reuses = 1;  // a connection of an earlier test may linger at the port
+  REQUIRE(::setsockopt(frozen, SOL_SOCKET, SO_REUSEADDR, &reuses, sizeof(reuses)) == 0);
   REQUIRE(::bind(frozen, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0);
   REQUIRE(::listen(frozen, 64) == 0);
   const auto worker = ClusterMember::Open(std::move(options)).value();
