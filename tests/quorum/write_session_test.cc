@@ -87,7 +87,7 @@ struct Written {
 };
 
 TEST_CASE_METHOD(Written, "A proposal holds only a part of what has lately succeeded in a second", "[quorum]") {
-  CHECK(Burst(80).at(1) == 2);
+  CHECK(Burst(160).at(1) == 2);
   CHECK(Burst(4000).at(0) == 12);
   CHECK(Burst(4000).at(0) == 256);
   now = now + absl::Seconds(2);
@@ -139,7 +139,7 @@ TEST_CASE_METHOD(Written, "M-110: a refused proposal in doubt is split only once
 }
 
 TEST_CASE_METHOD(Written, "Each gathered write has the limit on results to itself, also after a snapshot", "[quorum]") {
-  Burst(80);
+  Burst(160);
   Ends expected = {{"2000000", "too_large unknown"}};
   for (int size = 1'000'000; size < 1'000'010; ++size) expected[absl::StrCat(size)] = absl::StrCat(size);
   for (const auto& entry : expected) Add(entry.first);

@@ -190,8 +190,9 @@ void Admission::FinishBatches() {
     cost_ns =
         worked_ns / (applied_ - first.end + first.load.records) * first.load.records;  // a call takes later ones too
   }
-  // Neither is the time of later records that the same call has taken. It could raise the target to seconds.
-  if (shared == nullptr && batches_.front().end < applied_) batches_.front().records.is_minimal = false;
+  // Neither is the time of a burst that the same call has taken. It could raise the target to seconds.
+  if (shared == nullptr && applied_ - batches_.front().end > kInitialWindow.records / 4)
+    batches_.front().records.is_minimal = false;
   auto batch = batches_.begin();
   for (; committed_ > 0 && batch->end <= applied_; ++batch, --committed_) {
     open_ = open_ - batch->load;
