@@ -62,7 +62,9 @@ void PutVoter(const Voter& voter, std::string* out) {
 Voter TakeVoter(ByteReader* in) { return {TakeKey(in), TakeAll(in, TakeEndpoint)}; }
 
 void PutProblem(const HealthProblem& problem, std::string* out) {
-  for (const std::string* text : {&problem.kind, &problem.message, &problem.remedy}) PutSized(*text, out);
+  PutSized(problem.kind, out);
+  PutSized(problem.message, out);
+  PutSized(problem.remedy, out);
   AppendLittleEndian(static_cast<uint8_t>(problem.severity), out);
 }
 
