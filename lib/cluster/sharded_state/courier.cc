@@ -257,9 +257,10 @@ void Courier::DeliverAll() {
 
 // The senders take turns at being first. A rejected message goes alone.
 std::vector<Courier::Run> Courier::Collect(const ReceiverId& id, Receiver& receiver) {
-  const auto& [topic_id, partition, only_sender] = id;
+  const Uuid& topic_id = std::get<0>(id);
+  const int32_t partition = std::get<1>(id);
   std::vector<PartitionId> turns(receiver.senders.begin(), receiver.senders.end());
-  std::ranges::rotate(turns, std::ranges::upper_bound(turns, receiver.last_served));
+  std::rotate(turns.begin(), std::ranges::upper_bound(turns, receiver.last_served), turns.end());
   std::vector<Run> runs;
   size_t messages_left = std::min(receiver.messages_max, kDeliveryMessagesMax);
   size_t bytes = 0;
