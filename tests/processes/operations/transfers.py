@@ -11,7 +11,6 @@ import signal
 import subprocess
 import tempfile
 import threading
-import time
 from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -32,6 +31,7 @@ class Bank(Nodes):
         self.members = ",".join(f"{node}@127.0.0.1:{port}" for node, port in self.controller_ports.items())
         self.client = [client, self.members, "--accounts"]
         self.server = server
+        self.answers: list[str] = []
 
     def command(self, node: int) -> list[str]:
         return [*self.server, self.members, str(node), str(self.data(node)), f"127.0.0.1:{self.broker_ports[node]}"]
@@ -58,6 +58,11 @@ class Bank(Nodes):
     def wait_until_healthy(self) -> None:
         wait_until("health passes", lambda: self.passes("health"))
 
+    def wait_for_answers(self) -> None:
+        """So many transfers need each partition, so an absent instance's leaders have been replaced."""
+        goal = len(self.answers) + random.randint(100, 300)
+        wait_until("the transfers go on", lambda: len(self.answers) >= goal)
+
     def settle(self) -> dict[str, int]:
         """Waits until no message is under way, and returns the balances."""
         wait_until("all money has arrived", lambda: self.call("sum") == [str(TOTAL)])
@@ -78,18 +83,19 @@ def keep_transferring(bank: Bank, stopped: threading.Event) -> int:
             answer = client.stdout.readline().strip()
             require(answer.isdigit() or answer == "no funds", f"a transfer has ended with {answer!r}")
             transfers += answer.isdigit()
+            bank.answers.append(answer)
     return transfers
 
 
 def kill(bank: Bank, node: int) -> None:
     bank.kill(node)
-    time.sleep(random.uniform(0.1, 2))
+    bank.wait_for_answers()
     bank.start(node)
 
 
 def freeze(bank: Bank, node: int) -> None:
     bank.processes[node].send_signal(signal.SIGSTOP)
-    time.sleep(random.uniform(1.5, 3))
+    bank.wait_for_answers()
     bank.processes[node].send_signal(signal.SIGCONT)
 
 
