@@ -56,8 +56,8 @@ TEST_CASE("An overloaded host is sick beside peers whose threads have time", "[m
   CHECK(host.Live(100) == Condition::kWell);
   SECTION("they take all their writes") { host.peers = std::vector<Witness>(2); }
   SECTION("they refuse some, but their tasks wait far less") {
-    host.waits.task = absl::Seconds(2);
-    for (Witness& peer : host.peers) peer.vitals.oldest_work = absl::Milliseconds(400);
+    host.waits.task = absl::Milliseconds(1500);
+    for (Witness& peer : host.peers) peer.vitals.oldest_work = absl::Milliseconds(600);
   }
   CHECK(host.Live(2) == Condition::kSick);
 }

@@ -11,6 +11,7 @@ namespace quorate::multiraft {
 namespace {
 
 constexpr int kSlowerFactor = 4;
+constexpr int kBacklogFactor = 2;
 constexpr absl::Duration kHarmlessWait = absl::Milliseconds(300);
 constexpr uint64_t kTrickleRate = 16u << 10;
 constexpr int kBusyLinkPatiences = 20;
@@ -64,10 +65,11 @@ Sickness::Part Sickness::FindSlowPart(Waits own, absl::Span<const Witness> peers
   };
   if (most(has_faster_disk)) return Part::kDisk;
   // An overloaded host keeps its waits short by refusing writes, which a peer with idle threads would take. So do
-  // overloaded peers, so a much longer wait here is a backlog that only grows.
+  // overloaded peers, so a wait of a whole unit, and twice theirs, is a backlog that only grows.
   const auto has_spare_threads = [&](const Witness& peer) {
-    const bool is_evident = !peer.vitals.is_overloaded || own.task >= unit_;
-    return own.is_overloaded && is_evident && own.task > kSlowerFactor * peer.vitals.oldest_work;
+    if (!own.is_overloaded) return false;
+    if (own.task >= unit_) return own.task > kBacklogFactor * peer.vitals.oldest_work;
+    return !peer.vitals.is_overloaded && own.task > kSlowerFactor * peer.vitals.oldest_work;
   };
   if (most([&](const Witness& peer) { return exceeds(own.task, peer) || has_spare_threads(peer); }))
     return Part::kThreads;
