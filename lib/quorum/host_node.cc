@@ -49,6 +49,8 @@ std::unique_ptr<Executor> MakeApplyThread(const QuorumDependencies& dependencies
   return std::make_unique<InlineExecutor>(std::move(thread));
 }
 
+constexpr size_t kEndedWritesMax = 1u << 18;
+
 }  // namespace
 
 // Writes that have ended together. Their callbacks count as one call of the host's code.
@@ -57,7 +59,9 @@ class HostNode::EndedWrites final : public Completions::Group {
   EndedWrites(HostNode* node, std::vector<EndedWrite> writes)
       : Group(writes.size()), node_(node), writes_(std::move(writes)) {
     for (EndedWrite& ended : writes_) node_->MarkIfFinal(&ended.result);
+    node_->ended_writes_ += writes_.size();
   }
+  ~EndedWrites() override { node_->ended_writes_ -= writes_.size() - detached_; }
 
   void RunRest() override {
     // An exception ends one call, and the rest get another.
@@ -72,15 +76,21 @@ class HostNode::EndedWrites final : public Completions::Group {
 
   std::pair<Instant, Completions::Completion> Detach(size_t index) override {
     auto& [write, result] = writes_[index];
-    return {write.deadline,
-            node_->CompletionOf(kWhat, write.deadline, Outcome::kUnknown, std::move(write.done), std::move(result))};
+    ++detached_;
+    Completions::Completion completion =
+        node_->CompletionOf(kWhat, write.deadline, Outcome::kUnknown, std::move(write.done), std::move(result));
+    return {write.deadline, [node = node_, completion = std::move(completion)](bool late) mutable {
+              --node->ended_writes_;
+              std::move(completion)(late);
+            }};
   }
 
- private:
   static constexpr absl::string_view kWhat = "a write's completion";
 
+ private:
   HostNode* const node_;
   std::vector<EndedWrite> writes_;
+  size_t detached_ = 0;
 };
 
 HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenancy& tenancy)
@@ -296,6 +306,13 @@ void HostNode::Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr
 
 void HostNode::Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) {
   if (!done) done = [](const absl::StatusOr<Proposed>&) {};
+  // Refusals would otherwise queue without a bound. A callback that repeats its write must not recurse.
+  if (ended_writes_.load(std::memory_order_relaxed) >= kEndedWritesMax && !IsCalling()) {
+    const absl::Status full =
+        MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                  absl::StrCat("the callbacks of ", kEndedWritesMax, " writes wait for their turn"));
+    return CallHost(EndedWrites::kWhat, [&] { std::exchange(done, nullptr)(full); });
+  }
   const Instant deadline = DeadlineOf(proposal.timeout);
   engine_->Write({std::move(proposal), deadline, std::move(done)});
 }

@@ -191,6 +191,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   HostCode host_;
   std::atomic<bool> abandoned_{false};                // the state machine may be gone
   std::atomic<size_t> stale_reads_{0};                // that wait
+  std::atomic<size_t> ended_writes_{0};               // whose callbacks wait
   std::atomic<int64_t> stop_applying_at_{INT64_MAX};  // on the clock, in nanoseconds
   std::atomic<bool> halted_{false};                   // once set, the apply thread stops applying
   const bool has_trials_;
