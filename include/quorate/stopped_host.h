@@ -47,9 +47,10 @@ class StoppedHost {
 
   // QuorumHost::RecoverGroup. Returns the first epoch of the recovered group.
   virtual absl::StatusOr<Epoch> RecoverGroup(ClusterId group, bool accept_loss = false) = 0;
-  // Erases a replica that the recovery with this first epoch has left behind, so that its group can add this host
-  // again.
-  virtual absl::Status RejoinGroup(ClusterId group, Epoch epoch) = 0;
+  // Sets aside a replica that the recovery with this first epoch has left behind, so that its group can add this host
+  // again. Returns the path of a member's directory with the old log and snapshots, which may hold the last copy of
+  // some writes. A database isn't copied.
+  virtual absl::StatusOr<std::string> RejoinGroup(ClusterId group, Epoch epoch) = 0;
   // Makes this host the only voter of a new generation of the group, which begins with the backup's state. The group's
   // database must be empty. A host that is then added drops its older replica. Returns the generation. Repeat a call
   // that was interrupted.

@@ -13,6 +13,8 @@
 #include "multiraft/host_threads.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorum/admin/recovery/replica_copy.h"
+#include "quorum/recover.h"
 #include "quorum/state/snapshots/backup_files.h"
 #include "storage/directory_marks.h"
 #include "storage/layout.h"
@@ -32,13 +34,15 @@ struct NoTransport final : Transport {
   void Stop() override {}
 };
 
-absl::Status AwaitCatalog(absl::FunctionRef<void(Done)> call) {
-  Awaited<absl::Status> written;
-  call(written.Callback());
-  if (written.WaitFor(absl::Minutes(1))) return written.Take();
-  return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
-                   "the host's disk hasn't completed a write in a minute");
+template <typename Result, typename Call>
+Result AwaitDisk(Call call) {
+  Awaited<Result> result;
+  call(result.Callback());
+  if (result.WaitFor(absl::Minutes(1))) return result.Take();
+  return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "the host's disk hasn't completed a call in a minute");
 }
+
+absl::Status AwaitCatalog(absl::FunctionRef<void(Done)> call) { return AwaitDisk<absl::Status>(call); }
 
 class OfflineHost final : public StoppedHost {
  public:
@@ -66,12 +70,18 @@ class OfflineHost final : public StoppedHost {
     return catalog().LogEndOf(group).epoch;
   }
 
-  absl::Status RejoinGroup(ClusterId group, Epoch epoch) override {
+  absl::StatusOr<std::string> RejoinGroup(ClusterId group, Epoch epoch) override {
     if (const Epoch own = catalog().Reach(group).epoch; own >= epoch) {
       return storage::Refuse(absl::StrCat("this replica is in epoch ", own.value(), ", so a recovery in epoch ",
                                           epoch.value(), " hasn't left it behind"));
     }
-    return AwaitCatalog([&](Done done) { catalog().Delete(group, std::move(done)); });
+    absl::StatusOr<std::string> kept =
+        quorum::PathForOldReplica(options_.storage.files, options_.storage.path, "-" + group.ToString());
+    absl::Status status = kept.ok() ? AwaitCatalog([&](Done done) { catalog().Sync(std::move(done)); }) : kept.status();
+    if (status.ok()) status = CopyReplica(group, *kept);
+    if (status.ok()) status = AwaitCatalog([&](Done done) { catalog().Delete(group, std::move(done)); });
+    if (!status.ok()) return status;
+    return kept;
   }
 
   absl::StatusOr<uint32_t> RestoreGroup(ClusterId group, const std::string& backup,
@@ -105,6 +115,25 @@ class OfflineHost final : public StoppedHost {
 
  private:
   [[nodiscard]] GroupCatalog& catalog() const { return host_->catalog(); }
+
+  absl::Status CopyReplica(ClusterId group, const std::string& to) {
+    FileSystem* const files = options_.storage.files;
+    const absl::StatusOr<GroupCatalog::Stores> stores = catalog().TakeStores(group);
+    if (!stores.ok()) return stores.status();
+    const absl::StatusOr<quorum::RecoveredStores> found = quorum::RecoverStores(
+        group, stores->log.get(), stores->votes.get(), stores->snapshots.get(), options_.log_sink.get());
+    if (!found.ok()) return found.status();
+    absl::Status status = FormatDirectory(files, to, {group, options_.id, stores->definition.directory});
+    if (status.ok() && !found->snapshots.empty()) status = quorum::CopyReplicaFiles(files, stores->folder, to);
+    if (!status.ok()) return status;
+    const auto read = [&stores](Offset from) {
+      return AwaitDisk<absl::StatusOr<std::vector<Batch>>>(
+          [&](auto done) { stores->log->Read(from, quorum::kRecoveryReadBytes, std::move(done)); });
+    };
+    const raft::RecoveredState& state = found->state;
+    return quorum::CopyLogInto({.path = to, .files = files}, {state.log.start, state.log.end.end, read},
+                               state.election);
+  }
 
   const std::shared_ptr<Host> host_;
   const QuorumHostOptions options_;

@@ -28,7 +28,7 @@ quorate_room(quorum
     admin/comparison/routine_comparisons.cc
     admin/membership/own_endpoints.cc admin/membership/roll_call.cc
     admin/recovery/backup_taker.cc admin/recovery/new_quorum.cc admin/recovery/prepared_restore.cc
-    admin/recovery/quorum_recovery.cc
+    admin/recovery/quorum_recovery.cc admin/recovery/replica_copy.cc
     context/leader_eligibility.cc context/level_floor.cc context/no_leader_text.cc context/quorum_metrics.cc
     log/directory_role.cc
     state/repair/covered_damage.cc state/snapshots/backup_files.cc

@@ -72,9 +72,10 @@ int RunHostRecovery(const std::vector<std::string>& paths, const std::string& gr
   std::ostream& out = *context.out;
   if (args.rejoin_epoch != 0) {
     for (const auto& [path, host, replica] : *survivors) {
-      if (absl::Status erased = host->RejoinGroup(replica.group, Epoch(args.rejoin_epoch)); !erased.ok())
-        return Fail(context, absl::StrCat(path, ": ", erased.message()));
-      out << "Host " << host->id().value() << " has erased its replica, and can be added to the group again.\n";
+      const absl::StatusOr<std::string> kept = host->RejoinGroup(replica.group, Epoch(args.rejoin_epoch));
+      if (!kept.ok()) return Fail(context, absl::StrCat(path, ": ", kept.status().message()));
+      out << "Host " << host->id().value() << " can be added to the group again. Its old log is in "
+          << ReadableText(*kept) << ".\n";
     }
     return kExitOk;
   }
@@ -90,9 +91,8 @@ int RunHostRecovery(const std::vector<std::string>& paths, const std::string& gr
   if (!epoch.ok()) return Fail(context, epoch.status().message());
   const std::string option = absl::StrCat("--group=", replica.group.ToString());
   out << "\nHost " << host->id().value() << " is the only voter of the group.\n"
-      << "On each other survivor, erase the replica: quorate member recover DIR " << option << " --rejoin "
-      << epoch->value() << "\nThen start the hosts, and add the other voters: quorate member set LIST " << option
-      << "\n";
+      << "On each other survivor, run: quorate member recover DIR " << option << " --rejoin " << epoch->value()
+      << "\nThen start the hosts, and add the other voters: quorate member set LIST " << option << "\n";
   return kExitOk;
 }
 

@@ -23,6 +23,7 @@
 #include "quorum/admin/comparison/soundness.h"
 #include "quorum/admin/recovery/calling_thread.h"
 #include "quorum/admin/recovery/new_quorum.h"
+#include "quorum/admin/recovery/replica_copy.h"
 #include "quorum/guarded.h"
 #include "quorum/recover.h"
 #include "raft/epoch_gaps.h"
@@ -37,8 +38,6 @@
 
 namespace quorate {
 namespace {
-
-constexpr size_t kRecoveryReadBytes = 4u << 20;
 
 template <typename... Parts>
 absl::Status RefuseRecovery(const Parts&... parts) {
@@ -124,11 +123,9 @@ class StoppedReplica {
     FileSystem* const files = options_.files;
     const absl::StatusOr<std::vector<std::string>> names = files->List(options_.path);
     if (!names.ok()) return names.status();
-    std::string kept = "before-recovery";
-    for (int n = 2; std::count(names->begin(), names->end(), kept) > 0; ++n) kept = absl::StrCat("before-recovery-", n);
-    kept = storage::JoinPath(options_.path, kept);
-    absl::Status status = CopyLog(*names, kept);
-    if (status.ok() && has_own_log_) status = CopyOwnLog(kept);
+    absl::StatusOr<std::string> kept = quorum::PathForOldReplica(files, options_.path);
+    absl::Status status = kept.ok() ? quorum::CopyReplicaFiles(files, options_.path, *kept) : kept.status();
+    if (status.ok() && has_own_log_) status = CopyOwnLog(*kept);
     if (status.ok()) status = storage::MarkRaftPartitions(files, options_.path);
     // The replica is about to drop records that it has acknowledged. It keeps its directory id, so the old quorum would
     // still count its vote. That vote could help to elect a leader that lacks committed records.
@@ -195,33 +192,21 @@ class StoppedReplica {
                      "the log store hasn't completed a call for a minute");
   }
 
+  absl::StatusOr<std::vector<Batch>> ReadLog(Offset from) {
+    return AwaitLog<absl::StatusOr<std::vector<Batch>>>(
+        [&](auto done) { log_->Read(from, quorum::kRecoveryReadBytes, std::move(done)); });
+  }
+
   absl::Status VisitLog(absl::FunctionRef<absl::Status(const std::vector<Batch>&)> visit) {
-    for (Offset next = log_start_.end; next < stored_.log_end.end;) {
-      const auto batches = AwaitLog<absl::StatusOr<std::vector<Batch>>>(
-          [&](auto done) { log_->Read(next, kRecoveryReadBytes, std::move(done)); });
-      if (!batches.ok()) return batches.status();
-      if (batches->empty()) return RefuseRecovery("the log store has no batch at offset ", next.value());
-      if (absl::Status visited = visit(*batches); !visited.ok()) return visited;
-      next = batches->back().end_offset();
-    }
-    return absl::OkStatus();
+    return quorum::VisitLog({log_start_, stored_.log_end.end, [this](Offset from) { return ReadLog(from); }}, visit);
   }
 
   // `to` has the directory's other files already, and an unused log.
   absl::Status CopyOwnLog(const std::string& to) {
     FileStorageOptions options = options_;
     options.path = to;
-    const absl::StatusOr<std::unique_ptr<DataDirectory>> directory = DataDirectory::Open(std::move(options));
-    if (!directory.ok()) return directory.status();
-    const std::unique_ptr<LogStore> copy = (*directory)->MakeLogStore();
-    absl::Status status = copy->Open([](const Batch& /*batch*/) { return absl::OkStatus(); }).status();
-    if (status.ok())
-      status = executors_.Await<absl::Status>([&](auto done) { copy->ResetTo(log_start_, std::move(done)); });
-    if (!status.ok()) return status;
-    return VisitLog([&](const std::vector<Batch>& batches) {
-      return executors_.Await<absl::StatusOr<Offset>>([&](auto done) { copy->Append(batches, std::move(done)); })
-          .status();
-    });
+    return quorum::CopyLogInto(options,
+                               {log_start_, stored_.log_end.end, [this](Offset from) { return ReadLog(from); }});
   }
 
   std::string AcceptLossPath() const { return storage::JoinPath(options_.path, storage::kAcceptLossName); }
@@ -235,35 +220,6 @@ class StoppedReplica {
 
   absl::Status ResetLog(LogPosition start) {
     return AwaitLog<absl::Status>([&](auto done) { log_->ResetTo(start, std::move(done)); });
-  }
-
-  // Copies the metadata log and its companion files, so that `to` is a usable data directory. A broker's partitions
-  // aren't copied.
-  absl::Status CopyLog(const std::vector<std::string>& names, const std::string& to) const {
-    absl::Status status = options_.files->CreateDirectories(to);
-    for (const std::string& name : names) {
-      const bool belongs = storage::ParseSegmentName(name).has_value() ||
-                           storage::ParseSnapshotName(name).has_value() || name == storage::kMetaPropertiesName ||
-                           name == storage::kBootstrapName || name == storage::kElectionStateName ||
-                           name == storage::kCheckpointName || name == quorum::kVerdictFile;
-      if (status.ok() && belongs)
-        status = CopyFile(storage::JoinPath(options_.path, name), storage::JoinPath(to, name));
-    }
-    if (status.ok()) status = options_.files->SyncDirectory(to);
-    return status.ok() ? options_.files->SyncDirectory(options_.path) : status;
-  }
-
-  absl::Status CopyFile(const std::string& from, const std::string& to) const {
-    const absl::StatusOr<std::unique_ptr<File>> in = options_.files->Open(from, OpenMode::kRead);
-    if (!in.ok()) return in.status();
-    const absl::StatusOr<std::unique_ptr<File>> out = options_.files->Open(to, OpenMode::kCreate);
-    if (!out.ok()) return out.status();
-    std::string bytes;
-    for (uint64_t at = 0;; at += bytes.size()) {
-      if (absl::Status read = (*in)->ReadAt(at, kRecoveryReadBytes, &bytes); !read.ok()) return read;
-      if (bytes.empty()) return (*out)->Sync();
-      if (absl::Status written = (*out)->WriteAt(at, {bytes}); !written.ok()) return written;
-    }
   }
 
   quorum::CallingThread executors_;
