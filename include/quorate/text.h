@@ -59,6 +59,8 @@ absl::StatusOr<std::vector<PropertyLine>> ParsePropertyLines(absl::string_view t
 std::string ReadableText(absl::string_view text);
 // Like ReadableText, but quoted, for use as one value of a log line.
 std::string QuotedText(absl::string_view text);
+// Like ReadableText, for use as one argument of a command that a shell will read. Only quoted where it must be.
+std::string ShellWord(absl::string_view text);
 // Gives the same characters JSON's escapes. `json` is a serialised document, and keeps its meaning.
 std::string ReadableJson(absl::string_view json);
 

@@ -6,6 +6,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "base/utf8.h"
 #include "quorate/status.h"
 
@@ -19,6 +21,9 @@ using enum HealthSeverity;
 constexpr char kStartControllers[] =
     "Start a majority of the controllers, and check that they can reach each other. Only if a majority has lost its "
     "disks for good, stop all nodes, and run quorate member recover on the survivors' directories";
+constexpr char kStartInstances[] =
+    "Start the missing instances, or finish the topic's restore. If most disks of a partition are lost, run quorate "
+    "partitions recover --topic TOPIC, which shows what a recovery would lose";
 constexpr char kMakeRoom[] = "Enlarge the disk, delete topics, or lower their retention";
 constexpr char kPublishKeys[] =
     "Let the issuer publish its keys, or correct sasl.oauthbearer.jwks.endpoint.url. Restart no other node until then";
@@ -41,13 +46,16 @@ constexpr ProblemKind kOfNodes[] = {
      "Compare the replicas with quorate partitions describe, and give the wrong one's instance a new disk"},
     {"no_quorum", kError, kNextStop, kStartControllers},
     {"partitions_offline", kError, kNothing},
-    {"partitions_without_majority", kError, kNextStop},
+    {"partitions_without_majority", kError, kNextStop, kStartInstances},
+    {"partitions_without_majority/failed", kError, kNextStop,
+     "Its instances run, so recover nothing. Remove the cause that raft_replica_failed names"},
     {"partitions_failing", kError, kNothing},
     {"partitions_waiting", kError, kNothing,
      "Wait until its session (broker.session.timeout.ms) and then its lease (quorate.lease.ms) have run out"},
     {"partitions_waiting/lease", kError, kNothing,
      "Wait until the lease (quorate.lease.ms) has run out, and check the former owner's OnHandOver and OnLost"},
-    {"import_pending", kError, kNothing},
+    {"import_pending", kError, kNothing,
+     "Stop each broker, run quorate storage import-log-dirs --config FILE KAFKA_DIR, and start it again"},
     {"leader_lacks_records", kError, kNothing},
     {"under_min_isr", kError, kNothing},
     {"disk_offline", kError, kNextStop,
@@ -81,8 +89,8 @@ constexpr ProblemKind kOfNodes[] = {
      "Keep this replica, which has writes that its leader lacks. See \"Older copies\" in "
      "docs/manual/sharded-operations.md"},
     {"raft_replica_failed/undeclared", kError, kReadiness,
-     "Declare the topic again, move its replicas to other instances, or run quorate topics --delete. If all instances "
-     "are fenced, give that command an address in members"},
+     "Declare the topic again, move its replicas to other instances, or run quorate topics --delete --topic TOPIC. "
+     "If all instances are fenced, give that command an address in members"},
     {"raft_recovery_waits", kError, kNextStop},
     {"raft_topic_hidden", kError, kNothing},
     {"raft_replica_hangs", kError, kNextStop,
@@ -91,11 +99,12 @@ constexpr ProblemKind kOfNodes[] = {
     {"raft_host_unwell", kWarning, kNextStop},
     {"raft_replica_stray", kWarning, kNothing},
     {"dead_letters", kError, kNothing,
-     "Remove the cause, and run quorate partitions repeat-dead-letters; or give them up with drop-dead-letters"},
+     "Remove the cause, and run quorate partitions repeat-dead-letters --topic TOPIC --partition PARTITION. To give "
+     "them up instead, use quorate partitions drop-dead-letters --topic TOPIC --partition PARTITION"},
     {"messages_stuck", kError, kNothing, "Remove that cause. The messages then go on by themselves"},
     {"messages_stuck/conflict", kError, kNothing,
      "Restore both topics from one backup. Or accept that some messages are lost or arrive twice, and run quorate "
-     "partitions resume-messages"},
+     "partitions resume-messages --topic TOPIC --partition PARTITION"},
     {"data_plane_hangs", kWarning, kNothing, kRestartPlane},
     {"data_plane_hangs/stopped", kError, kNothing, "End the process"},
     {"shard_failed", kWarning, kNothing, "Remove the cause in the application; the partition is tried again by itself"},
@@ -117,9 +126,9 @@ constexpr ProblemKind kOfNodes[] = {
      "Replace no other disk. If this lasts, remove what keeps that replica from opening, or move it elsewhere"},
     {"internal_topic_replicas", kWarning, kNothing},
     {"transaction_open", kWarning, kNothing,
-     "Run quorate transactions describe; check its producer, and check that its partitions accept writes"},
+     "Check that its producer runs, and that its partitions accept writes. It is aborted at its timeout"},
     {"transaction_open/hanging", kWarning, kNothing,
-     "Run quorate transactions find-hanging --max-transaction-timeout 5, and abort the listed transactions"},
+     "Run quorate transactions find-hanging --max-transaction-timeout 5, which says how to abort it"},
     {"certificate_expiring", kWarning, kNothing, kReplaceCertificate},
     {"certificate_expiring/invalid", kError, kNextStop, kReplaceCertificate},
     {"listens_elsewhere", kWarning, kNothing,
@@ -134,15 +143,15 @@ constexpr ProblemKind kOfNodes[] = {
      "Keep clients away from the topics that were being imported: delete them, and begin their move again. Then run "
      "quorate cluster confirm-recovery"},
     {"move_failed", kWarning, kNothing,
-     "Remove the cause, and repeat quorate reassign-partitions --execute; or name the replica's present directory "
-     "there"},
+     "Remove the cause, or name the replica's present directory in the file of the move. Then run quorate "
+     "reassign-partitions --execute --reassignment-json-file FILE"},
     {"recovery_unconfirmed", kWarning, kNothing,
      "Check the topics' and brokers' configs, the ACLs and the users, then run quorate cluster confirm-recovery"},
     {"topic_missing", kWarning, kReadiness, "Remove the cause, or stop declaring the topic"},
     {"topic_missing/others", kWarning, kNothing, "Start or update the other instances that declare it"},
     {"topic_missing/deleted", kWarning, kNothing},
     {"single_copy", kNotice, kNothing,
-     "Run quorate topics --alter --topic NAME --replication-factor 3. Any factor ends this notice, 1 too"},
+     "Run quorate topics --alter --topic TOPIC --replication-factor FACTOR. Any factor ends this notice, 1 too"},
     {"single_copy/growing", kNotice, kNextStop,
      "Wait. If this lasts, start the other brokers and make room on their disks, or set the topic's factor with "
      "quorate topics --alter"},
@@ -161,8 +170,8 @@ constexpr ProblemKind kOfNodes[] = {
     {"no_brokers", kNotice, kNothing, "Start a node with the role broker; if one runs, read its log"},
     {"two_voters", kNotice, kNothing, "Add a third controller; see docs/manual/change.md"},
     {"controller_not_voting", kNotice, kNothing,
-     "If it should vote, add it to the voters with quorate member set. If it is retired, stop it or take that role "
-     "away"},
+     "If it should vote, run quorate member set LIST, with the address of its controller listener. If it is retired, "
+     "stop it or take that role away"},
 };
 
 // Members and hosts also have some of the kinds above.
@@ -181,9 +190,7 @@ constexpr ProblemKind kOfQuorums[] = {
      "Start the missing hosts, and wait while this one copies its replicas. Call DeleteGroup here if the group was "
      "deleted. Use quorate member recover only if most of the group's disks are lost, and no host names a leader for "
      "it"},
-    {"no_leader/topic", kError, kReadiness,
-     "Start the missing instances, or finish the topic's restore. If most disks of the partition are lost, run quorate "
-     "partitions recover for its topic, which may lose writes"},
+    {"no_leader/topic", kError, kReadiness, kStartInstances},
     {"not_voting", kWarning, kReadiness, "Wait, unless the cause names a step to take"},
     {"not_voting/node", kWarning, kReadiness, "Replace no other disk until this node is ready"},
     {"not_voting/host", kWarning, kReadiness,
@@ -237,7 +244,7 @@ constexpr ProblemKind kOfQuorums[] = {
     {"settings_differ", kWarning, kNothing,
      "Give all members the same settings, and change a pragma by a migration. Then compare the replicas."},
     {"members_outdated", kWarning, kNothing,
-     "Pass the present list at its next start, or give the wanted one to quorate member set."},
+     "Pass the present list at its next start. If its own list is the wanted one, run quorate member set LIST"},
     {"log_unbounded", kWarning, kNothing,
      "Implement CaptureSnapshot and LoadSnapshot, or remove the cause of their failure, which the log names"},
     {"groups_not_ready", kError, kReadiness, "See the groups' problems"},
@@ -256,7 +263,7 @@ constexpr ProblemKind kOfQuorums[] = {
     {"duplicate_host", kWarning, kNothing, "Stop the one that started later."},
     {"host_down", kNotice, kNothing, "Start it. If it is retired, move its groups away and take it out of members"},
     {"host_down/refused", kWarning, kNothing},
-    {"host_down/topic", kNotice, kNothing, "Start it. If it is retired, run quorate cluster unregister"},
+    {"host_down/topic", kNotice, kNothing, "Start it. If it is retired, run quorate cluster unregister --id ID"},
     {"draining", kNotice, kNothing, "Stop it, or call EndDrain"},
     {"draining/topic", kNotice, kNothing, "Wait until it has stopped, or has reached the controllers"},
 };
@@ -321,6 +328,23 @@ HealthProblem MakeProblem(absl::string_view key, std::string message, absl::stri
 HealthProblem MakeProblem(QuorumOwner owner, absl::string_view kind, std::string message) {
   const ProblemKind* const own = problem_table::Find(absl::StrCat(kind, problem_table::CaseOf(owner)));
   return MakeProblem(own != nullptr ? own->key : kind, std::move(message));
+}
+
+HealthProblem WithArgument(HealthProblem problem, absl::string_view placeholder, absl::string_view value) {
+  absl::StrReplaceAll({{placeholder, ShellWord(value)}}, &problem.remedy);
+  return problem;
+}
+
+// The topic comes last, because its name may contain a placeholder.
+HealthProblem WithPartition(HealthProblem problem, absl::string_view topic, int32_t partition) {
+  return WithArgument(WithArgument(std::move(problem), "PARTITION", absl::StrCat(partition)), "TOPIC", topic);
+}
+
+std::string ListOfMembers(absl::Span<const Voter> voters) {
+  return absl::StrJoin(voters, ",", [](std::string* out, const Voter& voter) {
+    absl::StrAppend(out, voter.key.id.value(), "@",
+                    voter.endpoints.empty() ? "HOST:PORT" : voter.endpoints.front().Address());
+  });
 }
 
 std::string RemedyForLostController(const ReplicaKey& voter, size_t voters) {

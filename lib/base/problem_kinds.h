@@ -43,6 +43,12 @@ absl::Span<const ProblemKind> KindsOfNodes();
 HealthProblem MakeProblem(absl::string_view key, std::string message, absl::string_view remedy = {});
 // Takes the owner's case of the kind, if it has one.
 HealthProblem MakeProblem(QuorumOwner owner, absl::string_view kind, std::string message);
+// A command in a remedy runs as it is printed. Words in capitals stand for what only the operator knows, and in the
+// table also for what the reporter puts there with these functions.
+HealthProblem WithArgument(HealthProblem problem, absl::string_view placeholder, absl::string_view value);
+HealthProblem WithPartition(HealthProblem problem, absl::string_view topic, int32_t partition);
+// As `quorate member set` takes them. A voter without an address gets the placeholders HOST:PORT.
+std::string ListOfMembers(absl::Span<const Voter> voters);
 // The remedy for one of `voters` controllers that the others miss, while they have a leader.
 std::string RemedyForLostController(const ReplicaKey& voter, size_t voters);
 // For a running peer with which no connection comes about (PeerHandler::OnPeerRefused). `peer` is such as "node 2".

@@ -5,9 +5,11 @@
 #include <utf8.h>
 #undef utf8
 
+#include <algorithm>
 #include <cstdint>
 #include <iterator>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -76,6 +78,12 @@ std::string ReadableText(absl::string_view text) {
 
 std::string QuotedText(absl::string_view text) {
   return absl::StrCat("\"", ReadableText(absl::StrReplaceAll(text, {{"\\", "\\\\"}, {"\"", "\\\""}})), "\"");
+}
+
+std::string ShellWord(absl::string_view text) {
+  const auto is_plain = [](unsigned char c) { return absl::ascii_isalnum(c) || absl::StrContains("/._-:,=@", c); };
+  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
+  return absl::StrCat("'", absl::StrReplaceAll(ReadableText(text), {{"'", R"('\'')"}}), "'");
 }
 
 std::string ReadableJson(absl::string_view json) {

@@ -17,6 +17,7 @@
 #include "base/threads.h"
 #include "base/voter_check.h"
 #include "cluster/data_plane/shard_table.h"
+#include "cluster/health/cluster_facts.h"
 #include "cluster/health/monitor/member_parts.h"
 #include "cluster/health/monitor/node_health.h"
 #include "cluster/sharded_state/plane_health.h"
@@ -131,6 +132,9 @@ class RunningMember final : public ClusterMember {
   }
   [[nodiscard]] std::vector<HealthProblem> Problems() const override {
     std::vector<HealthProblem> problems = health().Problems();
+    // A node's list lacks these, because the cluster's report derives them from the certificates' dates.
+    AppendProblems(http::FindProblems({.certificates = health().certificates(), .now = clock_->WallNow()}), &problems);
+    SortProblems(&problems);
     const absl::Status closed = has_overrun_ ? parts_->raft->AwaitClosed(clock_->Now()) : absl::OkStatus();
     if (!closed.ok()) {
       problems.push_back(MakeProblem("data_plane_hangs/stopped", std::string(closed.message())));

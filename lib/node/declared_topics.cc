@@ -22,6 +22,7 @@
 #include "metadata/raft_groups.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
+#include "quorate/text.h"
 
 namespace quorate::node {
 namespace {
@@ -104,12 +105,6 @@ std::vector<std::string> DifferencesFrom(const NewTopic& wanted, const TopicInfo
 
 std::string DeclaredSubject(const NewTopic& wanted, NodeId self) {
   return absl::StrCat("the topic ", wanted.name, ", which node ", self.value(), " declares, ");
-}
-
-std::string ShellWord(absl::string_view text) {
-  const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("._-=,", c); };
-  if (std::ranges::all_of(text, is_plain)) return std::string(text);
-  return absl::StrCat("'", absl::StrReplaceAll(text, {{"'", R"('\'')"}}), "'");
 }
 
 // A bare --create is refused for an application's topic, and misses a later change of a Kafka topic's declaration.

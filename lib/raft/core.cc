@@ -666,7 +666,7 @@ Peers::Addresses CoreImpl::WantedPeers() const {
 
 std::string CoreImpl::missing_records() const {
   std::vector<std::string> reasons = {protocol_.history.DescribeConflict(), protocol_.founding.Describe(),
-                                      protocol_.history.DescribeBlankVoters(),
+                                      protocol_.history.DescribeBlankVoters(), protocol_.discovery.DescribeObstacle(),
                                       state_.lost_records.Describe(state_.log.end())};
   std::erase(reasons, "");
   return absl::StrJoin(reasons, "; ");

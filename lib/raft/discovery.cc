@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+
 namespace quorate::raft {
 
 void Discovery::BeginSearch(Unattached& role) {
@@ -27,6 +29,15 @@ void Discovery::HeardOfNoLeader(Unattached& role, const ReplicaKey& from) {
 
 void Discovery::PeerConnected(Unattached& role) {
   if (!IsTold() || !state_.log_is_empty()) Discover(role);
+}
+
+// Every epoch of a quorum with one voter is that voter's own. Among several, a deposed leader answers like this too.
+std::string Discovery::DescribeObstacle() const {
+  const Unattached* const role = state_.As<Unattached>();
+  if (role == nullptr || !role->older_leader.has_value() || state_.voters_in_force().size() != 1) return "";
+  return absl::StrCat("the only voter leads epoch ", role->older_leader->value(),
+                      ", which this node has left behind, so it was started from an older copy. Put its newer "
+                      "directory back, or stop all nodes and run quorate member recover on the best log");
 }
 
 void Discovery::Discover(Unattached& role) {

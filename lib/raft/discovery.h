@@ -5,6 +5,7 @@
 #define QUORATE_RAFT_DISCOVERY_H_
 
 #include <optional>
+#include <string>
 
 #include "raft/candidacy.h"
 #include "raft/core_state.h"
@@ -24,6 +25,8 @@ class Discovery {
   void Discover(Unattached& role);
   void PeerConnected(Unattached& role);
   void ForgetLeaderless() { leaderless_.reset(); }
+  // Empty unless the search can't end.
+  [[nodiscard]] std::string DescribeObstacle() const;
   void AskFirst(NodeId last_leader) { leader_hint_ = last_leader; }
 
  private:

@@ -101,6 +101,8 @@ void Following::On(const Message& message, const FetchResponse& response) {
   if (leads_known_epoch && roles_.HaltIfFormattedAgain(message.from)) return;
   const uint64_t session = in_session ? role->session->id : 0;
   if (discovers && response.leader.id == kNoNode) discovery_.HeardOfNoLeader(*searching, message.from);
+  if (discovers && response.leader.id == message.from.id && response.epoch < state_.epoch)
+    searching->older_leader = response.epoch;
   if (!roles_.AcceptAnswer(message, response.epoch, response.leader)) return;
   role = state_.As<Follower>();
   if (role == nullptr || !role->session.has_value() || role->session->id != session) return;

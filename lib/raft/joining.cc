@@ -119,8 +119,7 @@ std::string Joining::DescribeWait() const {
     return "isn't in the voter set, so it only observes";  // its host has the remedy
   if (const Voter* lost = state_.voters_in_force().FindById(state_.config.self.id)) {
     return absl::StrCat("doesn't vote, because the voter set has its other directory ", lost->key.directory.ToString(),
-                        ": remove that voter and add this node (quorate metadata-quorum remove-controller and "
-                        "add-controller, or RemoveVoter and AddVoter)");
+                        ": set the same members again (quorate member set, or SetMembers)");
   }
   if (IsClosedTo(state_.config.self.id)) {
     return "isn't among the members that were set, so it only observes: add it (quorate member set, or SetMembers), or "

@@ -101,6 +101,7 @@ struct Unattached {
   uint64_t first_request_id = 0;                    // answers to this and later questions count
   Instant ask_at = Instant::Infinite();             // the next peer
   uint64_t asked = 0;                               // peers so far
+  std::optional<Epoch> older_leader = {};           // a leader's answer had this epoch, which is below the own one
 };
 
 // One question to all voters, for pre-votes or for votes.

@@ -19,7 +19,7 @@ REGENERATE = "QUORATE_REWRITE=1 python3 -B tests/docs/check_problems.py"
 STRING = r'"(?:[^"\\]|\\.)*"'
 TEXT = rf"{STRING}(?:\s+{STRING})*"
 ROW = rf'\{{"([\w/]+)", (k\w+), (k\w+)(?:,\s+(k\w+|{TEXT}))?\}}'
-COMMAND = r"quorate [a-z-]+(?: [a-z][a-z-]{3,})?(?: --[\w-]+(?: \d+)?)*|ulimit -n"
+COMMAND = r"quorate [a-z-]+(?: set| [a-z][a-z-]{3,})?(?: --[\w-]+| \d+| [A-Z_]{2,})*|ulimit -n"
 NAME = r"\w+(?:(?:[./_=]|::)\w[\w-]*)+|\b\w*[a-z][A-Z]\w+|::"
 SECTION = re.compile(r"^### `(\w+)`\n\n(.*?)(?=^#|\Z)", re.MULTILINE | re.DOTALL)
 
@@ -49,6 +49,7 @@ CASES = {
     "no_leader/reached": "If all voters are connected",
     "no_leader/repair": "During a repair at the start",
     "partitions_waiting/lease": "As a node's own problem",
+    "partitions_without_majority/failed": "If its replicas have failed",
     "raft_replica_failed/ahead": "If the replica has halted because its leader runs on an older copy",
     "raft_replica_failed/undeclared": "If the topic isn't declared",
     "readers_hang/all": "Once the queries hold all readers",

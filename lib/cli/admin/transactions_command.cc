@@ -20,6 +20,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/common/topic_kind.h"
+#include "cli/server/remedy_commands.h"
 #include "quorate/status.h"
 #include "quorate/text.h"
 
@@ -43,6 +44,7 @@ struct TransactionsTable {
   std::vector<std::string> columns = {};
   std::vector<std::vector<nlohmann::ordered_json>> rows = {};
   std::vector<std::string> failures = {};  // error messages about parts that are missing or doubtful
+  std::vector<std::string> remedies = {};
 };
 using TableOrError = absl::StatusOr<TransactionsTable>;
 
@@ -209,6 +211,11 @@ TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs&
       table.rows.push_back({result.partition.topic, result.partition.partition, one.producer_id, one.producer_epoch,
                             one.coordinator_epoch, one.transaction_start, UnixMillis(one.last_write),
                             absl::ToInt64Minutes(age)});
+      if (offline > 0) continue;
+      table.remedies.push_back(absl::StrCat("To abort the transaction of producer ", one.producer_id,
+                                            ", run quorate transactions abort --topic ",
+                                            ShellWord(result.partition.topic), " --partition ",
+                                            result.partition.partition, " --start-offset ", one.transaction_start));
     }
   }
   // An offline coordinator may have decided to commit. An abort would then drop a part of a committed transaction.
@@ -229,7 +236,7 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
   AddOutputOption(command, &args->format);
   command->require_subcommand(1);
   const auto add = [&](const char* name, const char* text, TableOrError (*run)(AdminClient&, const TransactionsArgs&)) {
-    return command->add_subcommand(name, text)->fallthrough()->callback([args, context, run] {
+    return command->add_subcommand(name, text)->fallthrough()->callback([app, args, context, run] {
       args->now = context->clock->WallNow();
       const auto admin = Connect(*context, args->connection);
       if (admin.ok() && args->broker.has_value()) WarnOfUnknownBroker(*context, **admin, NodeId(*args->broker));
@@ -240,6 +247,8 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
       context->exit_code = table.ok() ? kExitOk : Fail(*context, table.status());
       if (table.ok() && !table->columns.empty()) PrintTransactionsTable(*table, args->format, *context->out);
       if (!table.ok()) return;
+      for (const std::string& remedy : table->remedies)
+        *context->err << WithConnection(remedy, *app, args->connection) << '\n';
       for (const std::string& failure : table->failures) context->exit_code = Fail(*context, failure);
     });
   };

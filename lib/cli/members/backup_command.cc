@@ -29,7 +29,7 @@ struct BackupArgs {
   std::string topic;
   RestoreOptions member;
   GroupRestoreOptions of_group;
-  TopicRestoreOptions of_topic;
+  TopicRestoreOptions of_topic;  // `alone` holds for a creation too
 
   [[nodiscard]] bool names_node() const { return !node.config.empty() || node.env; }
 };
@@ -88,7 +88,9 @@ int CreateBackup(const BackupArgs& args, const Context& context) {
   }
   const auto admin = ConnectToInstances(context, args.connection);
   if (!admin.ok()) return Fail(context, admin.status());
-  return ShowTopicBackup(BackUpTopic(**admin, args.topic, args.backup, {.files = context.files}), kComplete, context);
+  return ShowTopicBackup(
+      BackUpTopic(**admin, args.topic, args.backup, {.files = context.files, .alone = args.of_topic.alone}), kComplete,
+      context);
 }
 
 int VerifyAnyBackup(const std::string& backup, const Context& context) {
@@ -165,6 +167,8 @@ void AddOwnerOptions(CLI::App* command, BackupArgs* args) {
   AddConfigOptions(command, &args->node);
   command->add_option("--group", args->group, "A host's group, by its name or id")->type_name("NAME");
   command->add_option("--topic", args->topic, "A Raft topic of instances")->type_name("NAME")->excludes("--group");
+  command->add_flag("--alone", args->of_topic.alone, "Leave out the topics that it exchanges messages with")
+      ->needs("--topic");
   for (const char* name : {"--config", "--env"})
     command->get_option(name)->excludes("--group", "--topic", "--bootstrap-server", "--bootstrap-controller");
 }

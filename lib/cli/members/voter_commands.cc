@@ -77,7 +77,11 @@ absl::StatusOr<ControllerChanges> PlanControllers(const std::vector<Voter>& want
     const auto observer = std::ranges::find_if(
         quorum.observers, [&](const ReplicaStatus& each) { return has_id(each) && IsFetching(quorum, each); });
     const bool has_seat = seat != quorum.voters.end();
-    if (observer != quorum.observers.end() && !(has_seat && IsFetching(quorum, *seat))) {
+    if (observer != quorum.observers.end() && has_seat && IsFetching(quorum, *seat)) {
+      return Bad(absl::StrCat("node ", voter.key.id.value(), " has fetched from two directories within seconds: ",
+                              "stop any second process with that id, and repeat this command"));
+    }
+    if (observer != quorum.observers.end()) {
       if (has_seat) changes.lost_disks.push_back(seat->key);
       voter.key = observer->key;
       voter.endpoints.front().listener = placed->endpoints.front().listener;

@@ -7,24 +7,28 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
+#include "quorate/text.h"
 
 namespace quorate::cli {
 namespace {
-
-std::string ShellWord(const std::string& text) {
-  const auto is_plain = [](unsigned char c) { return absl::ascii_isalnum(c) || absl::StrContains("/._-:,", c); };
-  if (std::ranges::all_of(text, is_plain)) return text;
-  return absl::StrCat("'", absl::StrReplaceAll(ReadableText(text), {{"'", R"('\'')"}}), "'");
-}
 
 // The word after the space with which `text` begins, without the punctuation of the sentence. Empty if there is none.
 absl::string_view NextWord(absl::string_view text) {
   if (!absl::ConsumePrefix(&text, " ")) return {};
   if (absl::StartsWith(text, "$(")) return text.substr(0, text.find(')') + 1);
-  text = text.substr(0, text.find(' '));
+  size_t end = 0;
+  for (bool is_quoted = false; end < text.size() && (is_quoted || text[end] != ' '); ++end) {
+    if (text[end] == '\'' && (is_quoted || end == 0 || text[end - 1] != '\\')) is_quoted = !is_quoted;
+  }
+  text = text.substr(0, end);
   return text.substr(0, text.find_last_not_of(",;.") + 1);
+}
+
+// An id, a list of members, or a placeholder such as FILE.
+bool IsOperand(absl::string_view word) {
+  const auto is_capital = [](unsigned char c) { return absl::ascii_isupper(c) || c == '_'; };
+  return absl::ascii_isdigit(static_cast<unsigned char>(word.front())) || std::ranges::all_of(word, is_capital);
 }
 
 // A command's options include those of the commands above it.
@@ -46,7 +50,7 @@ std::vector<const CLI::App*> TakeCommandLine(const CLI::App& program, absl::stri
           return each->get_name() == word;
         });
     const CLI::Option* const option = absl::StartsWith(word, "--") ? FindOption(commands, word) : nullptr;
-    const bool is_value = wants_value || absl::ascii_isdigit(static_cast<unsigned char>(word.front()));
+    const bool is_value = wants_value || IsOperand(word);
     if (!is_value && option == nullptr && below.empty()) return commands;
     if (!is_value && option == nullptr) commands.push_back(below.front());
     wants_value = option != nullptr && option->get_items_expected_min() > 0;

@@ -252,8 +252,16 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
     return true;
   });
   std::ostream& out = *context.out;
-  out << "Surviving brokers: " << (brokers.empty() ? "none" : absl::StrJoin(brokers, ","))
-      << ". Name the survivors on other machines with --other-brokers.\n";
+  out << "Surviving brokers: " << (brokers.empty() ? "none" : absl::StrJoin(brokers, ",")) << ".\n";
+  std::vector<int32_t> unnamed;
+  (*image)->ForEachBroker([&](const BrokerInfo& broker) {
+    if (!brokers.contains(broker.id.value())) unnamed.push_back(broker.id.value());
+    return true;
+  });
+  if (!unnamed.empty()) {
+    out << "The next figures hold only if these brokers have lost their disks: " << absl::StrJoin(unnamed, ",")
+        << ". Name those that still have them with --other-brokers, which changes only this report.\n";
+  }
   PrintPartitions(out, "Partitions that lose all records", lost, true);
   PrintPartitions(out, "Partitions that may lose their newest records", behind, uncompared.empty());
   if (!importing.empty()) {

@@ -79,6 +79,15 @@ absl::string_view RemedyForSilence(const absl::Status& cause) {
          "--bootstrap-controller";
 }
 
+// The present voters, and a `newcomer`, whose address the quorum doesn't know.
+std::string ListOfControllers(const QuorumDescription& quorum, NodeId newcomer = kNoNode) {
+  std::vector<Voter> voters;
+  voters.reserve(quorum.voters.size() + 1);
+  for (const ReplicaStatus& voter : quorum.voters) voters.push_back({voter.key, voter.endpoints});
+  if (newcomer != kNoNode) voters.push_back({{newcomer}, {}});
+  return ListOfMembers(voters);
+}
+
 void CheckVoters(const QuorumDescription& quorum, Problems* problems) {
   // The voter's own directory is in use too then, so it must keep its seat.
   const bool has_double = std::ranges::count(*problems, std::string("id_shared"), &HealthProblem::kind) > 0;
@@ -91,8 +100,8 @@ void CheckVoters(const QuorumDescription& quorum, Problems* problems) {
     if (has_new_disk && (is_silent || !has_double)) {
       problems->push_back(MakeProblem(
           "voter_lost", name + " runs on a new directory, so it can't vote",
-          absl::StrCat("If this persists, remove the voter with the directory id ", voter.key.directory.ToString(),
-                       " and add the node again (quorate metadata-quorum)")));
+          is_silent ? absl::StrCat("If this persists, run quorate member set ", ShellWord(ListOfControllers(quorum)))
+                    : "Wait, because it may take its seat again by itself"));
     } else if (is_silent) {
       const std::string address = voter.endpoints.empty() ? "" : "; it advertises " + voter.endpoints.front().Address();
       problems->push_back(MakeProblem(
@@ -123,11 +132,10 @@ void CheckSetup(const ClusterFacts& facts, Problems* problems) {
     const BrokerFacts* const broker = FindBrokerFacts(facts, id);
     if (broker == nullptr && id >= metadata::kWorkerIdMin) continue;  // a worker that comes or has just left
     if (broker == nullptr ? !facts.lists_all_brokers : !broker->is_controller) continue;
-    problems->push_back(MakeProblem(
-        "controller_not_voting",
-        absl::StrCat("node ", id.value(),
-                     broker == nullptr ? " follows the quorum and isn't a broker" : " has the role controller",
-                     ", but doesn't vote")));
+    const char* const what = broker == nullptr ? " follows the quorum and isn't a broker" : " has the role controller";
+    problems->push_back(WithArgument(
+        MakeProblem("controller_not_voting", absl::StrCat("node ", id.value(), what, ", but doesn't vote")), "LIST",
+        ListOfControllers(quorum, id)));
   }
 }
 
@@ -208,24 +216,31 @@ void CheckLeaders(const ClusterFacts& facts, Problems* problems) {
                           const char* remedy) {
     if (leaders.empty()) return;
     const PartitionFacts::LoneLeader& first = leaders.front();
-    problems->push_back(
-        MakeProblem("leader_lacks_records",
-                    absl::StrCat("broker ", first.leader.value(), " leads ", first.topic, "-", first.index, state,
-                                 leaders.size() > 1 ? absl::StrCat(" (and ", leaders.size() - 1, " more)") : ""),
-                    remedy));
+    const std::string message =
+        absl::StrCat("broker ", first.leader.value(), " leads ", first.topic, "-", first.index, state,
+                     leaders.size() > 1 ? absl::StrCat(" (and ", leaders.size() - 1, " more)") : "");
+    problems->push_back(WithPartition(MakeProblem("leader_lacks_records", message, remedy), first.topic, first.index));
   };
-  report(facts.refusing_leaders, " but doesn't serve it",
-         "If the broker has logged event=leader_lacks_records, stop the broker and run quorate leader-election "
-         "--election-type unclean --topic NAME --partition N. The election discards that broker's newer records");
+  report(
+      facts.refusing_leaders, " but doesn't serve it",
+      "If the broker has logged event=leader_lacks_records, stop the broker and run quorate leader-election "
+      "--election-type unclean --topic TOPIC --partition PARTITION. The election discards that broker's newer records");
   std::vector<PartitionFacts::LoneLeader> sole;
   std::vector<PartitionFacts::LoneLeader> replicated;
   for (const auto& leader : facts.damaged_leaders) (leader.is_sole ? sole : replicated).push_back(leader);
   report(sole, " with damaged or missing records, and no other replica exists",
          "If the broker has logged event=partition_disk_absent, mount that disk. Otherwise put the files back and "
-         "restart, or give up the offsets of event=batch_damaged with quorate delete-records");
+         "restart. To give up the offsets of event=batch_damaged and all earlier ones, run quorate delete-records "
+         "--offset-json-file FILE");
   report(replicated, " with damaged records, which block consumers and followers",
          "Bring back the other replicas, or unregister the brokers that won't return. To find the damaged offsets, "
          "look for event=replica_damaged in the leader's log");
+}
+
+std::string ExamplesOf(const PartitionFacts::Tally& tally) {
+  return absl::StrCat(absl::StrJoin(tally.examples, ", "), std::cmp_greater(tally.count, kExamplesMax)
+                                                               ? absl::StrCat(" and more, ", tally.count, " in all")
+                                                               : "");
 }
 
 void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
@@ -268,8 +283,10 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
                       partitions.offline.first, ", which may lose records",
                       partitions.offline.count > 1 ? ", and decide likewise for each other partition" : "",
                       "; if none is left, delete the topic"));
-  report("import_pending", partitions.awaiting_import, "waiting for the records from Kafka", "",
-         "; each broker needs quorate storage import-log-dirs");
+  if (partitions.awaiting_import.count > 0) {
+    problems->push_back(MakeProblem("import_pending", absl::StrCat("the records from Kafka are awaited in ",
+                                                                   ExamplesOf(partitions.awaiting_import))));
+  }
   report("under_min_isr", partitions.under_min_isr, "below min.insync.replicas, so acks=all fails", "", "");
   report("under_replicated", partitions.under_replicated, "under-replicated", ", and wait for the replicas to catch up",
          "");
@@ -289,12 +306,6 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   }
 }
 
-std::string ExamplesOf(const PartitionFacts::Tally& tally) {
-  return absl::StrCat(absl::StrJoin(tally.examples, ", "), std::cmp_greater(tally.count, kExamplesMax)
-                                                               ? absl::StrCat(" and more, ", tally.count, " in all")
-                                                               : "");
-}
-
 void CheckWaitingPartitions(const PartitionFacts::Tally& waiting, Problems* problems) {
   if (waiting.count == 0) return;
   problems->push_back(
@@ -302,14 +313,21 @@ void CheckWaitingPartitions(const PartitionFacts::Tally& waiting, Problems* prob
                   absl::StrCat("an owner has left without a hand-over, so no instance serves ", ExamplesOf(waiting))));
 }
 
-void CheckMajorities(const std::map<std::string, PartitionFacts::Tally>& by_topic, Problems* problems) {
-  for (const auto& [topic, tally] : by_topic) {
-    problems->push_back(MakeProblem(
-        "partitions_without_majority",
-        absl::StrCat("no majority of voters has elected a leader for ", ExamplesOf(tally)),
-        absl::StrCat("Start the missing instances, or finish the topic's restore. If most disks of a partition are "
-                     "lost, run quorate partitions recover --topic ",
-                     topic, ", which may lose writes")));
+void CheckMajorities(const ClusterFacts& facts, Problems* problems) {
+  const auto is_up = [&facts](NodeId id) {
+    const BrokerFacts* const broker = FindBrokerFacts(facts, id);
+    return broker != nullptr && !broker->fenced;
+  };
+  for (const auto& [topic, tally] : facts.partitions.without_majority) {
+    const auto has_failed = [name = absl::StrCat("the replica of ", topic, "-")](const NodeProblem& each) {
+      return each.problem.kind == "raft_replica_failed" && absl::StrContains(each.problem.message, name);
+    };
+    const bool is_intact =
+        std::ranges::all_of(tally.missing, is_up) && std::ranges::any_of(facts.node_problems, has_failed);
+    const HealthProblem problem =
+        MakeProblem(is_intact ? "partitions_without_majority/failed" : "partitions_without_majority",
+                    absl::StrCat("no majority of voters has elected a leader for ", ExamplesOf(tally)));
+    problems->push_back(WithArgument(problem, "TOPIC", topic));
   }
 }
 
@@ -515,7 +533,7 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverit
   CheckBrokers(facts, &problems);
   CheckDisks(facts.disks, &problems);
   CheckPartitions(facts, &problems);
-  CheckMajorities(facts.partitions.without_majority, &problems);
+  CheckMajorities(facts, &problems);
   CheckFailingPartitions(facts.partitions.failing, &problems);
   CheckWaitingPartitions(facts.partitions.waiting, &problems);
   CheckLeaders(facts, &problems);

@@ -123,8 +123,9 @@ std::vector<HealthProblem> MessageProblems(const Replica& replica) {
   const quorum::MessageState& messages = replica.messages();
   const quorum::MessageState::Summary summary = messages.Summarize();
   const auto add = [&](absl::string_view kind, const auto&... what) {
-    problems.push_back(
-        MakeProblem(kind, absl::StrCat(replica.info().topic, "-", replica.info().id.partition, what...)));
+    const ReplicaInfo& info = replica.info();
+    problems.push_back(WithPartition(MakeProblem(kind, absl::StrCat(info.topic, "-", info.id.partition, what...)),
+                                     info.topic, info.id.partition));
   };
   if (const std::optional<quorum::DeadLetter>& oldest = summary.oldest_letter) {
     add("dead_letters", " has ", summary.dead_letters, summary.dead_letters == 1 ? " dead letter" : " dead letters",

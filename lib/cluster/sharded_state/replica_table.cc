@@ -255,8 +255,9 @@ void ReplicaTable::RenewProblems() {
     } else if (slot.fate == Fate::kOpen && !context_.is_current() &&
                !context_.options.topics.contains(slot.info.topic)) {
       // The controllers' refusal takes a moment, in which a supervisor must not see the instance ready.
-      add(MakeProblem("raft_replica_failed/undeclared",
-                      about(" is stored here, but this instance no longer declares its topic")));
+      add(WithArgument(MakeProblem("raft_replica_failed/undeclared",
+                                   about(" is stored here, but this instance no longer declares its topic")),
+                       "TOPIC", slot.info.topic));
     } else if (!slot.failure.ok() && slot.fate != Fate::kWait) {
       // A replica that halts at a leader from older copies (M-47) is the good one.
       const bool is_ahead = absl::StrContains(slot.failure.message(), "older copies");

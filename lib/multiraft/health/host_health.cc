@@ -83,7 +83,8 @@ std::vector<HealthProblem> HostSurvey::Observe(const HostDescription& host) cons
     // A release that is too old has a problem of its own.
     const bool is_refused = !refused.ok() && ReasonOf(refused) != Reason::kUnsupportedVersion;
     problems.push_back(is_refused ? RefusedPeerProblem(owner, name, refused)
-                                  : MakeProblem(owner, "host_down", name + " is down"));
+                                  : WithArgument(MakeProblem(owner, "host_down", name + " is down"), "ID",
+                                                 absl::StrCat(peer.id.value())));
     const absl::Status refusal = quorum::CheckLevelFloor(peer.id, peer.known_level);
     if (peer.known_level > 0 && !refusal.ok())
       problems.push_back(MakeProblem(owner, "peer_too_old", std::string(refusal.message())));
@@ -128,9 +129,11 @@ HostHealth HostSurvey::SurveyGroups(const HostDescription& host) const {
   }
   for (const auto& [kind, problem] : examples) {
     const std::vector<ClusterId>& affected = health.groups.at(kind);
-    std::string subject = NameOfGroup(affected.front(), parts_.owner->purpose(affected.front()));
+    const GroupPurpose purpose = parts_.owner->purpose(affected.front());
+    std::string subject = NameOfGroup(affected.front(), purpose);
     if (affected.size() > 1) absl::StrAppend(&subject, " (and ", affected.size() - 1, " more)");
-    health.problems.push_back(QuoteProblem(subject + ": ", OfSparePart(problem)));
+    health.problems.push_back(QuoteProblem(
+        subject + ": ", OfSparePart(purpose.topic.empty() ? problem : WithArgument(problem, "TOPIC", purpose.topic))));
   }
   if (2 * unready > groups) {
     health.problems.push_back(MakeProblem(parts_.owner->kind, "groups_not_ready",

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
+#include "quorate/text.h"
 #include "raft/history.h"
 
 namespace quorate::quorum {
@@ -32,12 +32,10 @@ size_t CountReachedVoters(const EngineContext& context, const PeerLinks& peers) 
 // Only a replica with records can name a directory to recover from.
 std::string RemedyForEmptyVoters(const EngineContext& context) {
   const std::string place = context.core->log_end().end > Offset(0) ? context.dependencies.log->place() : "";
-  const bool is_plain = std::ranges::all_of(
-      place, [](char c) { return absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("/._-", c); });
   return absl::StrCat(
       "Restart the empty voters on their volumes. Only if those are lost for good, stop all nodes, and on each "
       "survivor run quorate member recover ",
-      place.empty() || !is_plain ? "DIR" : place, ", which shows what a recovery would lose");
+      place.empty() ? "DIR" : ShellWord(place), ", which shows what a recovery would lose");
 }
 
 }  // namespace

@@ -8,6 +8,10 @@
 namespace quorate::entry_points {
 namespace {
 
+void LetSend(auto* topic, const std::string& target) {
+  if constexpr (requires { topic->sends_to; }) topic->sends_to = {target};
+}
+
 class ClusterEntry final : public EntryPoint {
  public:
   absl::Status Open(const Settings& settings) override {
@@ -30,6 +34,7 @@ class ClusterEntry final : public EntryPoint {
     if (settings.Has("second_topic")) {
       options.topics.push_back(options.topics.front());
       options.topics.back().name = settings.Text("second_topic");
+      if (settings.Has("sends")) LetSend(&options.topics.front(), options.topics.back().name);
     }
     if (settings.Has("worker")) {
       options.id = kNoNode;

@@ -5,9 +5,10 @@ import re
 import shutil
 from pathlib import Path
 
+from operator_rows import found_with_snapshots
 from printed import Health, attempt, run_printed
 from rig import IDS, Answer, Nodes, Service, eventually, require
-from rows import row
+from rows import NO_DECLARATION, row
 from surroundings_rows import found_with_certificates
 
 TOPIC = "ledger"
@@ -230,3 +231,106 @@ def second_process_with_one_id(service: Service) -> None:
     operator.health_at(leader).await_problem("id_shared", f"the id {follower}")
     service.kill(4)
     operator.health_at(leader).await_passing()
+
+
+@row(host="a host's list has no voters", cluster="its list only finds the controllers", node="it has no such list")
+def outdated_list(service: Service) -> None:
+    service.found(admin=1)
+    operator = Operator(service)
+    operator.set_members(1, 2)
+    operator.health().follow("members_outdated")
+    require(operator.voters([]) == list(IDS), "the list isn't set")
+
+
+@row(**dict.fromkeys(("member", "cluster", "node"), "one_set_of_commands lets their survivors rejoin"))
+def rejoin_keeps_the_old_log(service: Service) -> None:
+    """The operator recovers from the worse of two survivors."""
+    found_with_snapshots(service)
+    operator, group = Operator(service), ["--group", f"{TOPIC}-0"]
+    service.stop(1)
+    service.await_service(2, 3)
+    service.stop(2, 3)
+
+    def log_end(*arguments: object) -> str:
+        header, first = re.search(r"^(.*LOG-END.*)\n(.*)", operator.run("member", "inspect", *arguments), re.M).groups()
+        return first.split()[header.split().index("LOG-END")]
+
+    newer = log_end(service.data(2), *group)
+    formed = operator.run("member", "recover", service.data(1), *group, "--execute")
+    (kept,) = re.findall(r"old log is in (\S+)\.", run_printed(service.quorate, formed.partition("Then")[0],
+                                                              known={"DIR": service.data(2)}))
+    require(log_end(kept) == newer, "the newer writes are gone")
+    require(any(Path(kept).glob("*.checkpoint")), "the snapshots are gone")
+
+
+@row(**NO_DECLARATION)
+def retired_instance(service: Service) -> None:
+    service.found()
+    operator = Operator(service)
+    for kind in ("instance_absent", "host_down"):
+        service.start(4)
+        eventually("it is ready", lambda: service.passes(4, "ready"))
+        eventually("it is emptied", lambda: operator.ask("brokers", "decommission", 4), 60)
+        service.wipe(4)
+        operator.health().follow(kind)
+
+
+@row(**NO_DECLARATION)
+def topics_against_the_declaration(service: Service) -> None:
+    service.found(second_topic="added")
+    operator = Operator(service)
+    operator.ask("topics", "--alter", "--topic", "added", "--replication-factor", 2).must()
+    operator.health().follow("too_few_replicas", "with only 2 of 3")
+    operator.ask("topics", "--delete", "--topic", "added").must()
+    operator.health().follow("topic_missing", "was deleted")
+    service.await_in_sync()
+    del service.settings["second_topic"]
+    service.stop(1)
+    service.start(1)
+    line = operator.health_at(1).await_problem("raft_replica_failed", "no longer declares")
+    run_printed(service.quorate, line, " ".join(operator.connection()))
+    operator.health_at(1).await_end("raft_replica_failed")
+
+
+@row(**NO_DECLARATION)
+def undelivered_messages(service: Service) -> None:
+    service.found(second_topic="added", sends=1)
+    operator = Operator(service)
+    for node in IDS:
+        service.fault(node, "refuses_messages")
+    service[1].ask("write", 0, "to-a", 0).must()
+    operator.health().await_problem("dead_letters")
+    for node in IDS:
+        eventually("each replica has refused it", lambda node=node: service.has_struck(node, "refuses_messages"))
+        service.fault(node, "refuses_messages", 0)
+    operator.health().follow("dead_letters")
+
+    backup = service.folder / "backup"
+    operator.ask("backup", "create", backup, "--topic", "added", "--alone").must()
+    service[1].ask("write", 0, "to-b", 0).must()
+    eventually("it is delivered", lambda: not re.search(r'"queued_messages": *[1-9]', operator.ask(
+        "partitions", "describe", "--topic", TOPIC, "--output", "json").must()))
+    operator.ask("topics", "--delete", "--topic", "added").must()
+    eventually("it is restored", lambda: operator.ask("backup", "restore", backup, "--topic", "added"))
+    service[1].ask("write", 0, "to-c", 0).must()
+    operator.health().follow("messages_stuck", "disagree")
+
+
+@row(**NO_DECLARATION)
+def recovery_without_an_instance(service: Service) -> None:
+    service.found()
+    operator = Operator(service)
+    service.stop(*IDS)
+    operator.run("member", "recover", service.data(1), service.data(2), "--execute")
+    service.start(1, 2)
+    operator.health().follow("raft_recovery_waits", "unregister")
+    service.await_service(1, 2)
+
+
+@row(**NO_DECLARATION)
+def bad_record_on_all_replicas(service: Service) -> None:
+    service.found()
+    for node in IDS:
+        service.fault(node, "apply_throws")
+    service[1].send("write", 0, "bad", 0)
+    Operator(service).health().await_problem("partitions_without_majority", "recover nothing")

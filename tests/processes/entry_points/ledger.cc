@@ -22,11 +22,21 @@ class OneRecord final : public SnapshotSource {
   std::optional<std::string> record_;
 };
 
+// Passes a word that begins with "to-" on to the topic "added". Release 1.1 can't send.
+void Relay(const auto& record) {
+  if constexpr (requires { record.sender; }) {
+    if (record.sender.empty() && record.data.substr(0, 3) == "to-")
+      record.Send("added", "key", std::string(record.data));
+    if (!record.sender.empty() && Strike("refuses_messages") != 0) *record.refusal = absl::NotFoundError("closed");
+  }
+}
+
 class Ledger final : public StateMachine {
  public:
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     for (const CommittedRecord& record : records) {
       Pass("apply");
+      Relay(record);
       if (Strike("forgets") == 0) AppendFirstWord(record.data, &words_);
       if (record.result != nullptr) AppendFirstWord(record.data, record.result);
     }

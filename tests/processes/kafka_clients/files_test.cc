@@ -292,8 +292,15 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
   CHECK_THAT(hanging("1"), Contains("unused"));
   CHECK_THAT(tool("transactions", {"describe", "--transactional-id", "c"}), Contains("doesn't exist"));
   CHECK_THAT(hanging("2"), Contains("StartOffset") && !Contains("unused"));
-  CHECK_THAT(tool("health", {}), Contains("transaction_open: a transaction in unused-0"));
-  CHECK(tool("transactions", {"abort", "--topic", "unused", "--partition", "0", "--start-offset", "9"}).empty());
+  const auto run_printed = [](const std::string& text, const std::string& command) {
+    const size_t begin = text.find("un quorate " + command);
+    REQUIRE(begin != std::string::npos);
+    const std::string line = text.substr(begin + std::string("un quorate").size());
+    return RunCommand({"/bin/sh", "-c", Program() + line.substr(0, line.find_first_of(",\n"))}).text;
+  };
+  const std::string health = tool("health", {});
+  CHECK_THAT(health, Contains("transaction_open: a transaction in unused-0"));
+  CHECK(run_printed(run_printed(health, "transactions find-hanging"), "transactions abort").empty());
   CHECK_THAT(tool("health", {}), !Contains("unused-0"));
 
   if (!Have("Kafka's tools", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-tools-[0-9]*.jar"}))

@@ -21,6 +21,7 @@ from pathlib import Path
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
+from printed import Health, run_printed
 
 PARTITIONS = range(3)
 TOPICS = ("orders", "table", "payments")
@@ -292,11 +293,12 @@ def add_empty_segments(source):
 def import_records(source, target):
     if not isinstance(source, Kafka):
         add_empty_segments(source)
+    remedy = Health(target.program, "--bootstrap-server", target.servers).await_problem("import_pending")
     for old, new in SUCCESSORS.items():
         target.stop(new)
         command = ["storage", "import-log-dirs", "-c", target.write_config(new)]
         require_refusal(target, "another broker's", *command, source.data(new))
-        print(target.run(target.program, *command, source.data(old)), end="")
+        print(run_printed(target.program, remedy, known={"FILE": command[-1], "KAFKA_DIR": source.data(old)}), end="")
         target.start(new)
         target.wait_until_ready()
     target.wait_until_healthy()

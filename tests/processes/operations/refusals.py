@@ -23,6 +23,7 @@ from pathlib import Path
 from bare_calls import connect, serves_kafka
 from bare_client import BareClient, call, open_calls, produce_request, sized
 from nodes import TIMEOUT_S, Nodes, free_ports, require, three_nodes, wait_until
+from printed import Health
 from secured import issue
 from tokens import Key, session_ms
 
@@ -429,7 +430,7 @@ def failed_move(nodes: Single) -> None:
     move()
     nodes.await_problem("move_failed", "mail-0", "present directory")
     plan.write_text(plan.read_text().replace(str(target), str(source)))
-    move()
+    Health(nodes.program, "--bootstrap-server", nodes.servers).follow("move_failed", known={"FILE": plan})
     require('{kind="move_failed"} 0' in nodes.get("/metrics")[1], "the problem outlasts its remedy")
     require(nodes.restart({"quorate.data.reserve.bytes": 0}).produce("mail") == 0, "free space doesn't help")
     nodes.await_health()

@@ -8,6 +8,7 @@ entry_points/command_rows.py does the same for members, hosts and instances.
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Callable
@@ -84,7 +85,7 @@ def used_id(nodes: Nodes) -> None:
         nodes.start(5)
         line = health.await_problem("id_shared")
         require(f"the id {used}" in line and "started later" in line, line)
-        require("remove the voter" not in health.report(), "the running voter is to be removed")
+        require("member set" not in health.report(), "the running voter is to be removed")
         nodes.wipe(5)
         health.await_passing()
 
@@ -174,6 +175,97 @@ def unregistered_too_early(nodes: Nodes) -> None:
     nodes.stop(4)
     nodes.run(nodes.program, "cluster", "unregister", "--id", 4, "--bootstrap-server", nodes.servers)
     run_printed(nodes.program, health.await_problem("under_replicated", "isn't registered"))
+    health.await_passing()
+
+
+@case
+def controller_outside_the_quorum(nodes: Nodes) -> None:
+    health = start(nodes)
+    address = f"127.0.0.1:{nodes.controller_ports[3]}"
+    nodes.wipe(3)
+    nodes.settings[3] |= {"controller.quorum.voters": "",
+                          "controller.quorum.bootstrap.servers": f"127.0.0.1:{nodes.controller_ports[1]}"}
+    nodes.format_options = ["--no-initial-controllers"]
+    nodes.format(3)
+    nodes.start(3)
+    health.follow("voter_lost", "run quorate member set")
+    nodes.tool("member", "set", ",".join(f"{node}@127.0.0.1:{nodes.controller_ports[node]}" for node in (1, 2)))
+    health.follow("controller_not_voting", known={"HOST:PORT": address})
+    require(nodes.votes(3), "it doesn't vote")
+
+
+@case
+def older_topic_with_one_copy(nodes: Nodes) -> None:
+    """The topic stems from a level that doesn't record who chose its factor."""
+    for node in IDS:
+        nodes.settings[node]["quorate.version.max"] = 12
+    health = start(nodes)
+    nodes.tool("topics", "--create", "--topic", "audit", "--replication-factor", 1)
+    for node in IDS:
+        del nodes.settings[node]["quorate.version.max"]
+        restart(nodes, node)
+        nodes.wait_until_ready()
+    health.follow("single_copy")
+    health.await_passing()
+
+
+@case
+def retired_broker(nodes: Nodes) -> None:
+    health = start(nodes)
+    nodes.add_broker(4)
+    nodes.stop(4)
+    nodes.run(nodes.program, "cluster", "unregister", "--id", 4, "--bootstrap-server", nodes.servers)
+    health.await_end("controller_not_voting")
+    health.await_passing()
+
+
+@case
+def damaged_sole_replica(nodes: Nodes) -> None:
+    health = start(nodes)
+    nodes.tool("topics", "--create", "--topic", "audit", "--replica-assignment", 3)
+    for record in (b"first\n", b"second\n"):
+        subprocess.run([nodes.program, "console-producer", "--bootstrap-server", nodes.servers, "--topic", "audit"],
+                       input=record, check=True, timeout=TIMEOUT_S)
+    nodes.stop(3)
+    (segment,) = nodes.data(3).glob("audit-0/*.log")
+    segment.write_bytes(segment.read_bytes().replace(b"first", b"frist"))
+    nodes.start(3)
+    nodes.wait_until_ready()
+    attempt(nodes.program, "console-consumer", "--bootstrap-server", nodes.servers, "--topic", "audit",
+            "--from-beginning", "--timeout-ms", 1000)
+    health.await_problem("leader_lacks_records")
+    last = re.findall(r"event=batch_damaged .* last=(\d+)", nodes.log(3))[-1]
+    (offsets := nodes.folder / "offsets.json").write_text(json.dumps(
+        {"version": 1, "partitions": [{"topic": "audit", "partition": 0, "offset": int(last) + 1}]}))
+    health.follow("leader_lacks_records", known={"FILE": offsets})
+
+
+@case
+def sole_controller_on_an_older_copy(nodes: Nodes) -> None:
+    for node in IDS:
+        nodes.settings[node]["controller.quorum.voters"] = f"1@127.0.0.1:{nodes.controller_ports[1]}"
+    http = f"127.0.0.1:{free_ports(1)[0]}"
+    for node in (2, 3):
+        nodes.settings[node] |= {"process.roles": "broker",
+                                 "listeners": f"PLAINTEXT://127.0.0.1:{nodes.broker_ports[node]}"}
+    nodes.settings[2]["quorate.http.listener"] = http
+    health = start(nodes)
+    nodes.kill(1)
+    older = shutil.copytree(nodes.data(1), nodes.folder / "older")
+    for name in "abc":
+        nodes.start(1)
+        wait_until("it is ready", lambda: "ready after" in nodes.log(1, nodes.log_offsets[1]), PATIENCE_S)
+        nodes.tool("topics", "--create", "--topic", name, "--replica-assignment", 2)
+        wait_until("node 2 follows", lambda name=name: name in nodes.topics(2), PATIENCE_S)  # type: ignore[misc]
+        nodes.kill(1)
+    newer = nodes.data(1).rename(nodes.folder / "newer")
+    older.rename(nodes.data(1))
+    nodes.start(1)
+    line = Health(nodes.program, "--url", http).await_problem("no_quorum", "started from an older copy")
+    require("Start a majority" not in line, line)
+    nodes.wipe(1)
+    newer.rename(nodes.data(1))
+    nodes.start(1)
     health.await_passing()
 
 

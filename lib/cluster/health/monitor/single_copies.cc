@@ -25,13 +25,14 @@ size_t FewestCopies(const MetadataImage& image, const TopicId& topic) {
   return fewest;
 }
 
-bool HasSeveralHosts(const MetadataImage& image, TopicKind kind, absl::string_view topic) {
+// One for each broker that can have a replica, up to three.
+size_t PossibleCopies(const MetadataImage& image, TopicKind kind, absl::string_view topic) {
   size_t hosts = 0;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     if (metadata::CanHost(broker, kind, topic)) ++hosts;
-    return hosts < 2;
+    return hosts < 3;
   });
-  return hosts > 1;
+  return hosts;
 }
 
 std::string TopicsThatHave(std::vector<absl::string_view> topics, absl::string_view what) {
@@ -56,6 +57,7 @@ std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const 
   controller::ControllerConfig config;
   config.default_replication_factor = default_factor_;
   std::vector<absl::string_view> staying;
+  size_t advised = 0;  // the factor for the first of those
   std::vector<absl::string_view> growing;
   std::vector<absl::string_view> half_grown;  // with two replicas, the last one acknowledges alone
   image.ForEachTopic([&](const TopicInfo& topic) {
@@ -73,11 +75,16 @@ std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const 
     if (copies > 1) return true;
     const bool is_named =
         controller::DeclaredFactor(image, topic) > 0 || controller::NamedDefaultFactor(config, image, kind) == 1;
-    if (!is_named && HasSeveralHosts(image, kind, topic.name)) staying.push_back(topic.name);
+    const size_t possible = is_named ? 1 : PossibleCopies(image, kind, topic.name);
+    if (possible > 1 && staying.empty()) advised = possible;
+    if (possible > 1) staying.push_back(topic.name);
     return true;
   });
   std::vector<HealthProblem> problems;
-  if (!staying.empty()) problems.push_back(MakeProblem("single_copy", TopicsThatHave(staying, "only one copy")));
+  if (!staying.empty()) {
+    const HealthProblem problem = MakeProblem("single_copy", TopicsThatHave(staying, "only one copy"));
+    problems.push_back(WithArgument(WithArgument(problem, "FACTOR", absl::StrCat(advised)), "TOPIC", staying.front()));
+  }
   if (!growing.empty())
     problems.push_back(MakeProblem("single_copy/growing", TopicsThatHave(growing, "only one copy so far")));
   if (!half_grown.empty())

@@ -285,10 +285,11 @@ void WantedVoters::OnTime(Instant now) {
   if (!voters.notes().is_closed) return context_.problems.Clear("members_outdated");
   const std::set<int32_t> listed = NodeIdsOf(options.initial_voters), members = MemberIdsOf(voters);
   if (listed == members) return context_.problems.Clear("members_outdated");
+  const std::string cause =
+      absl::StrCat("node ", options.self.id.value(), " was started with the members ", absl::StrJoin(listed, ", "),
+                   ", but the quorum has ", absl::StrJoin(members, ", "));
   context_.problems.Raise(
-      MakeProblem("members_outdated",
-                  absl::StrCat("node ", options.self.id.value(), " was started with the members ",
-                               absl::StrJoin(listed, ", "), ", but the quorum has ", absl::StrJoin(members, ", "))));
+      WithArgument(MakeProblem("members_outdated", cause), "LIST", ListOfMembers(options.initial_voters)));
 }
 
 }  // namespace quorate::quorum
