@@ -89,8 +89,17 @@ TEST_CASE("M-71: calls of Apply are short, unless their cost is per call", "[quo
     longest = std::max(longest, took);
     size.NoteCall(size.records(), took);
   }
-  CHECK(longest <= std::max(absl::Milliseconds(100), 8 * cost(1)));
+  CHECK(longest <= std::max({absl::Milliseconds(100), 8 * cost(0), cost(2)}));
   CHECK(total / records < cost(1024) / 1024 * 1.2);
+}
+
+TEST_CASE("M-71: dear records don't pass for a cost per call", "[quorum][applying]") {
+  ApplyCallSize size(QuorumTimeouts().apply_stall);
+  size.NoteCall(1, absl::Milliseconds(40));
+  for (int call = 0; call < 40; ++call) {
+    size.NoteCall(size.records(), absl::Milliseconds(40) * static_cast<int64_t>(size.records()));
+    CHECK(size.records() <= 2);
+  }
 }
 
 TEST_CASE("M-71: callers hear of results between batches, and only of deadlines inside one", "[quorum][applying]") {

@@ -142,5 +142,23 @@ TEST_CASE("M-73: a burst beyond the limits is refused while the engine is busy",
   CHECK(refused_meanwhile == 10);
 }
 
+TEST_CASE("M-73: refusals don't queue without a bound for a busy apply thread", "[quorum][window]") {
+  OwnApplyThread threads;
+  QuorumCluster cluster(1);
+  cluster.adjust_dependencies = [&](QuorumCluster::Member&, QuorumDependencies& dependencies) {
+    threads.others = std::exchange(dependencies.executors, &threads);
+  };
+  cluster.StartAll();
+  constexpr int kWaitingMax = 1 << 18;
+  int ended = 0;
+  const auto write = [&] { cluster.At(1).node->Write({}, [&](const auto& /*refusal*/) { ++ended; }); };
+  for (int call = 0; call < kWaitingMax + 10; ++call) write();
+  CHECK(ended == 10);
+  threads.apply.RunUntilIdle();
+  write();
+  CHECK(ended == kWaitingMax + 10);
+  threads.apply.RunUntilIdle();
+}
+
 }  // namespace
 }  // namespace quorate::quorum::write_window

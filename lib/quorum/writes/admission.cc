@@ -109,7 +109,11 @@ double Admission::SecondsNeeded(WriteLoad batch) const {
 // overload it is refused instead, or only such proposals would come first, and each would have to go alone.
 const ProposalWaiter* Admission::Choose(WriteLoad batch) {
   const auto fits = [&](const ProposalWaiter& waiter) {
-    return now_ <= LastStart(waiter, SecondsNeeded(batch + LoadOf(waiter)));
+    WriteLoad whole = batch + LoadOf(waiter);
+    // A caller hears its result when the whole batch is applied, and in an overload the batch will fill the room.
+    if (has_problem())
+      whole.records = std::max(whole.records, std::min(room_.records, batch.records + proposals_.queued_records()));
+    return now_ <= LastStart(waiter, SecondsNeeded(whole));
   };
   const bool is_empty = batches_.empty() && batch.records == 0;
   while (proposals_.has_queued()) {
@@ -182,11 +186,11 @@ void Admission::FinishBatches() {
     batch.records.drained = batch.records.ahead - std::max(batch.end - applied_, batch.load.records);
     if (shared != nullptr) shared->OnCommit(now, batch.shared);
   }
+  const int64_t worked_ns = worked_ns_.load(std::memory_order_relaxed) - worked_before_ns_;
   // A wait for a host's threads is no fixed cost. It would raise each group's target, and so all the others' waits.
   int64_t cost_ns = INT64_MAX;
   if (const OpenBatch& first = batches_.front();
       shared != nullptr && first.records.is_minimal && first.end <= applied_) {
-    const int64_t worked_ns = worked_ns_.load(std::memory_order_relaxed) - worked_before_ns_;
     cost_ns =
         worked_ns / (applied_ - first.end + first.load.records) * first.load.records;  // a call takes later ones too
   }
@@ -196,7 +200,9 @@ void Admission::FinishBatches() {
   auto batch = batches_.begin();
   for (; committed_ > 0 && batch->end <= applied_; ++batch, --committed_) {
     open_ = open_ - batch->load;
-    records_.OnFinish(now, batch->records, now.nanos() - batch->records.at.nanos() - batch->commit_ns, cost_ns);
+    // The state machine skips a repetition. Its wait would let writes in that have no time for a real record.
+    if (worked_ns > 0)
+      records_.OnFinish(now, batch->records, now.nanos() - batch->records.at.nanos() - batch->commit_ns, cost_ns);
     bytes_.OnFinish(now, batch->bytes, batch->commit_ns);
     if (shared != nullptr) shared->OnFinish(batch->shared);
     standing_since_ = std::min(standing_since_, now);

@@ -10,6 +10,7 @@
 #ifndef QUORATE_QUORUM_WRITES_ADMISSION_H_
 #define QUORATE_QUORUM_WRITES_ADMISSION_H_
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -33,7 +34,7 @@ class Admission {
   std::vector<ProposalWaiterPtr> TakeBatch();
   void NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch);
   // The apply thread calls it after each call of the state machine.
-  void NoteWork(int64_t nanos) { worked_ns_.fetch_add(nanos, std::memory_order_relaxed); }
+  void NoteWork(int64_t nanos) { worked_ns_.fetch_add(std::max<int64_t>(nanos, 1), std::memory_order_relaxed); }
   // Call it after every few events, with the state machine's position and Lag::awaited.
   void AfterEvents(Offset applied, NodeId awaited);
   // Whether it has held proposals within the last second.

@@ -4,7 +4,8 @@
 //
 // Callbacks share the apply thread, so no caller hears of its result or its deadline during a call. Calls should
 // therefore be short. But a state machine with a high cost per call, such as a database's commit, keeps up only with
-// large calls. A call with a single record bounds that cost, and the other calls may take a multiple of it.
+// large calls. That cost is the time of a call with a single record, less that of each further record. The other calls
+// may take a multiple of it.
 //
 // Only the apply thread uses this class.
 #ifndef QUORATE_QUORUM_STATE_APPLY_APPLY_CALL_SIZE_H_
@@ -34,6 +35,7 @@ class ApplyCallSize {
     // has only the cost per call.
     const bool costs_as_single = ns > kCallNs / 2 && std::abs(ns - single_ns_) < single_ns_ / 4;
     record_ns_ = records_ == 1 || costs_as_single ? std::min(record_ns_, record_ns) : record_ns;
+    if (records > 1) further_ns_ = std::max<int64_t>(ns - single_ns_, 0) / static_cast<int64_t>(records - 1);
     if (records == 1) {
       single_ns_ = ns;
       long_calls_left_ = kLongCallsPerSingle;
@@ -41,7 +43,10 @@ class ApplyCallSize {
       records_ = 1;
       return;
     }
-    const int64_t call_ns = std::min(std::max(kCallNs, kCostMultiple * (single_ns_ + commit_ns_)), call_ns_max_);
+    const int64_t fixed_ns = std::max<int64_t>(single_ns_ - further_ns_, 0) + commit_ns_;
+    // Only a call with a second record can show that `further_ns_` has fallen.
+    const int64_t least_ns = records == 1 ? std::max(kCallNs, 2 * record_ns_) : kCallNs;
+    const int64_t call_ns = std::min(std::max(least_ns, kCostMultiple * fixed_ns), call_ns_max_);
     records_ = static_cast<size_t>(std::clamp<int64_t>(call_ns / record_ns_, 1, kRecordsMax));
   }
   // A DiskStateMachine's Commit belongs to the cost per call.
@@ -56,8 +61,9 @@ class ApplyCallSize {
 
   const int64_t call_ns_max_;
   size_t records_ = kRecordsMax;
-  int64_t record_ns_ = 1;  // the last call's time per record
-  int64_t single_ns_ = 0;  // the last call with one record
+  int64_t record_ns_ = 1;   // the last call's time per record
+  int64_t single_ns_ = 0;   // the last call with one record
+  int64_t further_ns_ = 0;  // what each further record has added to the last larger call
   int64_t commit_ns_ = 0;
   int long_calls_left_ = 0;  // until single_ns_ is measured again
 };
