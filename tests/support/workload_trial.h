@@ -22,10 +22,11 @@
 
 namespace quorate::testing {
 
-// One timer, which all replicas of a state machine share. It is due as soon as it is set.
+// One timer, which all replicas of a state machine share. As any timer, it is set by a record: the next one after
+// Request. It is due at once.
 class TrialTimer {
  public:
-  void Set() { record_ = absl::StrCat("timer ", ++count_); }
+  void Request() { is_requested_ = true; }
   [[nodiscard]] bool is_set() const { return !record_.empty(); }
   [[nodiscard]] std::optional<ScheduledRecord> Next() const {
     return is_set() ? std::optional(ScheduledRecord{.time = absl::UnixEpoch(), .data = record_}) : std::nullopt;
@@ -33,11 +34,13 @@ class TrialTimer {
   // Returns false for a record that isn't a timer's.
   bool Apply(absl::string_view record) {
     if (record == record_) record_.clear();
+    if (std::exchange(is_requested_, false)) record_ = absl::StrCat("timer ", ++count_);
     return absl::StartsWith(record, "timer ");
   }
 
  private:
   std::string record_;
+  bool is_requested_ = false;
   int count_ = 0;
 };
 
@@ -118,7 +121,7 @@ struct WorkloadTrial {
       if (turn % 25 == 24) Write(turn % 3, absl::Seconds(2), hasty);
       timer_age = timer->is_set() ? timer_age + per_write : absl::ZeroDuration();
       timer_age_max = std::max(timer_age_max, timer_age);
-      if (!timer->is_set() && turn % (absl::Seconds(1) / per_write) == 0) timer->Set();
+      if (!timer->is_set() && turn % (absl::Seconds(1) / per_write) == 0) timer->Request();
     });
     const int64_t percent = PercentOfCapacity(import->succeeded + hasty->succeeded, span);
     run_for(2 * kUsual);

@@ -23,6 +23,12 @@ Instant LastStart(const ProposalWaiter& waiter, double seconds_needed) {
   return Instant::FromNanos(waiter.deadline.nanos() - static_cast<int64_t>(seconds_needed * 1e9));
 }
 
+// A timer's record, or a hasty caller's. Proposals that have returned from a trial are queued, but not held.
+bool HasUrgent(const PendingProposals& proposals, Instant now) {
+  return proposals.first_queued().skips_queue ||
+         (proposals.has_held() && proposals.most_urgent().deadline <= now + kHoldMax);
+}
+
 }  // namespace
 
 // ---- Appending ----
@@ -41,6 +47,8 @@ bool Admission::MayAppend() {
     const WriteLoad on_host = RoomOnHost(*shared);
     room_ = {std::min(room_.records, on_host.records), std::min(room_.bytes, on_host.bytes)};
   }
+  // A session's opening costs the state machine nothing, and a caller's first write would otherwise wait twice.
+  if (!room_.is_positive() && proposals_.first_queued().opens_session && committed_ == batches_.size()) room_ = {1, 1};
   if (room_.is_positive() && Choose({}) != nullptr) return true;
   Hold();
   return false;
@@ -63,9 +71,10 @@ WriteLoad Admission::OwnRoom() {
     retry_at_ = throttle_.until();
     return {};
   }
+  const SharedWindow* const shared = context_.tenancy.shared_window();
+  const bool is_contended = shared != nullptr && shared->IsContended(now_);
   if (batches_.empty()) {
-    SharedWindow* const shared = context_.tenancy.shared_window();
-    records_.RestartIfIdle(now_, shared != nullptr && shared->IsContended(now_));
+    records_.RestartIfIdle(now_, is_contended);
     bytes_.RestartIfIdle(now_);
   }
   // No majority takes records, for example because its disks are full.
@@ -75,7 +84,11 @@ WriteLoad Admission::OwnRoom() {
   const int64_t open = std::min(open_.records, Unapplied().records);
   const int64_t applying = std::min(open, context_.core->high_watermark() - applied_);
   is_full_ = open >= records_.limit() || (is_full_ && 2 * applying > records_.limit());
-  return is_full_ ? WriteLoad() : WriteLoad{records_.limit() - open, bytes_.limit() - open_.bytes};
+  if (!is_full_) return {records_.limit() - open, bytes_.limit() - open_.bytes};
+  // Among many groups, the window opens so seldom that an urgent proposal would miss its last chance.
+  const bool is_next = proposals_.first_queued().skips_queue || proposals_.overtaker() != nullptr;
+  const bool adds_one = is_contended && open <= records_.limit() && is_next && HasUrgent(proposals_, now_);
+  return {adds_one ? 1 : 0, bytes_.limit() - open_.bytes};
 }
 
 WriteLoad Admission::RoomOnHost(SharedWindow& shared) {
@@ -87,7 +100,8 @@ WriteLoad Admission::RoomOnHost(SharedWindow& shared) {
             std::max<int64_t>(host.room.bytes, 1)};
   }
   if (host.room.is_positive() && now_ >= host.throttled_until) {
-    if (!context_.tenancy.resources().IsAwaited(Work::kWindow)) return host.room;
+    if (!context_.tenancy.resources().IsAwaited(Work::kWindow))
+      return {std::min(host.room.records, host.records_per_turn), host.room.bytes};
     if (host.is_half_empty) return {host.records_per_turn, host.room.bytes};
   }
   context_.turns.Take(Work::kWindow);
@@ -138,10 +152,7 @@ void Admission::Hold() {
   proposals_.HoldQueued();
   held_until_ = now_ + kOverloadDelay;
   // A round of many groups, each with a patient caller's backlog, takes longer than a timer or a hasty caller can wait.
-  // Proposals that have returned from a trial are queued, but not held.
-  const bool is_urgent = proposals_.first_queued().skips_queue ||
-                         (proposals_.has_held() && proposals_.most_urgent().deadline <= now_ + kHoldMax);
-  if (is_urgent && context_.turns.Awaits(Work::kWindow)) context_.turns.HurryForWindow();
+  if (HasUrgent(proposals_, now_) && context_.turns.Awaits(Work::kWindow)) context_.turns.HurryForWindow();
 }
 
 void Admission::NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch) {

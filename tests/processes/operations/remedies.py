@@ -189,7 +189,8 @@ def controller_outside_the_quorum(nodes: Nodes) -> None:
     nodes.format(3)
     nodes.start(3)
     health.follow("voter_lost", "run quorate member set")
-    nodes.tool("member", "set", ",".join(f"{node}@127.0.0.1:{nodes.controller_ports[node]}" for node in (1, 2)))
+    others = ",".join(f"{node}@127.0.0.1:{nodes.controller_ports[node]}" for node in (1, 2))
+    nodes.run(nodes.program, "member", "set", others, "--bootstrap-server", nodes.servers)
     health.follow("controller_not_voting", known={"HOST:PORT": address})
     require(nodes.votes(3), "it doesn't vote")
 
