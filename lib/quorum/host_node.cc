@@ -647,6 +647,8 @@ void HostNode::ApplyNextGroup() {
   const bool has_next = !groups_.empty();
   lock.unlock();
   MeasureRoom();
+  // The next trial would wait for these callbacks anyway, and what they propose then needs no round trip of its own.
+  if (has_trials_) completions_.RunPosted();
   ReportApplied(group);
   AskForScheduledRecord();
   // M-71: their own turn may be queued behind the next group, or behind all the other state machines of a host.
