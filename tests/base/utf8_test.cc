@@ -37,6 +37,12 @@ TEST_CASE("Control characters and invalid bytes in messages are escaped, and oth
   CHECK(ReadableText("\xc2\x9b|\xc2\xa0|\xff|\xe6\x9d") == "\\u009b|\xc2\xa0|\\xff|\\xe6\\x9d");
 }
 
+TEST_CASE("A shell reads a word back, which is quoted only if it must be") {
+  CHECK(ShellWord("1@a.b:9093,x=/y_z-0") == "1@a.b:9093,x=/y_z-0");
+  CHECK(ShellWord("") == "''");
+  CHECK(ShellWord("it's $(a);\n") == R"('it'\''s $(a);\n')");
+}
+
 TEST_CASE("Text and JSON escape the same characters, and a second pass changes nothing") {
   for (const char32_t character : {0x80, 0x9b, 0x61c, 0x200f, 0x2028, 0x202e, 0x2066}) {
     std::string text;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "cluster/data_plane/planes.h"
+#include "net/certificates.h"
 #include "node/test_cluster/test_security.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
@@ -194,6 +195,14 @@ TEST_CASE("Workers' ids survive a snapshot, and a worker halts when its cluster 
   REQUIRE(Soon([&] { return !worker->node()->status().fault.ok(); }));
   CHECK_FALSE(worker->RunUntilSignalled().ok());
   RequireOk(controller->WaitUntilReady(absl::Seconds(60)));
+}
+
+TEST_CASE("An instance's own problems name a certificate that expires soon", "[cluster_member]") {
+  const quorate::testing::TestAuthority authority;
+  Mailer mailer;
+  mailer.tls = TlsOptionsOf(authority.Issue({"node", {"127.0.0.1"}, absl::Minutes(5)}), authority.own());
+  const MemberPtr member = ReadyMember(mailer.Member(1));
+  CHECK(std::ranges::count(member->Problems(), "certificate_expiring", &HealthProblem::kind) > 0);
 }
 
 TEST_CASE("A worker authenticates as any node does", "[cluster_member]") {

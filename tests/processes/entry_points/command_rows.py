@@ -323,7 +323,7 @@ def recovery_without_an_instance(service: Service) -> None:
     service.stop(*IDS)
     operator.run("member", "recover", service.data(1), service.data(2), "--execute")
     service.start(1, 2)
-    operator.health().follow("raft_recovery_waits", "unregister")
+    operator.health().follow("raft_recovery_waits", "unregister --id 3")
     service.await_service(1, 2)
 
 
