@@ -31,7 +31,8 @@ struct StoredReplica {
 
 struct GroupRestoreOptions {
   bool replace = false;  // erases this host's replica of the group, if it has one
-  // It must be above the group's generation on all hosts. Unset: one above the last that this host has had.
+  // It must be above the group's generation on all hosts. Unset: one above that of this host's replica,
+  // without which the call is refused.
   std::optional<uint32_t> generation = {};
 };
 

@@ -187,14 +187,16 @@ constexpr ProblemKind kOfQuorums[] = {
      "Start the other voters, and check that they reach each other. A first start needs all of them"},
     {"no_leader/node", kError, kReadiness, kStartControllers},
     {"no_leader/host", kError, kReadiness,
-     "Start the missing hosts, and wait while this one copies its replicas. Call DeleteGroup here if the group was "
+     "Start the missing hosts, and wait while this one copies its replicas. Call DeleteGroup here only if the group "
+     "was "
      "deleted. Use quorate member recover only if most of the group's disks are lost, and no host names a leader for "
      "it"},
     {"no_leader/topic", kError, kReadiness, kStartInstances},
     {"not_voting", kWarning, kReadiness, "Wait, unless the cause names a step to take"},
     {"not_voting/node", kWarning, kReadiness, "Replace no other disk until this node is ready"},
     {"not_voting/host", kWarning, kReadiness,
-     "Wait. If it lasts, call MoveGroup to this host on the group's leader, or DeleteGroup here"},
+     "Wait, above all while this host copies its replicas. If it lasts, call MoveGroup to this host on the group's "
+     "leader, or DeleteGroup here"},
     {"not_voting/topic", kWarning, kReadiness, kStopNoOther},
     {"catching_up", kWarning, kReadiness, kStopNoOther},
     {"apply_stalled", kError, kReadiness,
@@ -212,7 +214,7 @@ constexpr ProblemKind kOfQuorums[] = {
     {"too_few_voters", kWarning, kNextStop,
      "Start that member. If it is retired, remove it from the voters, or from the list of members"},
     {"too_few_voters/host", kWarning, kNextStop,
-     "Add a voter with quorate member set or MoveGroup, or lower voters_min"},
+     "Add a voter by MoveGroup, or run quorate member set LIST --group=GROUP_ID. Or lower voters_min"},
     {"too_few_voters/topic", kWarning, kNextStop,
      "Start the partition's instances, and wait for their copies. After a recovery, confirm it first"},
     {"apply_behind", kWarning, kReadiness, "Read and write at other members, and speed this one up or lower the load"},
@@ -250,7 +252,8 @@ constexpr ProblemKind kOfQuorums[] = {
     {"groups_not_ready", kError, kReadiness, "See the groups' problems"},
     {"host_stalled", kError, kReadiness, "Read and write at other hosts, and check this one's disk, network and load"},
     {"isolated", kError, kReadiness, "Start the other hosts, and check the addresses and the certificates"},
-    {"not_open", kError, kReadiness, "Open the group, or delete it. The log has the cause of a halt"},
+    {"not_open", kError, kReadiness,
+     "If it has halted, the log has the cause and its remedy. Otherwise open the group, or delete it"},
     {"not_open/topic", kWarning, kReadiness, kStopNoOther},
     {"groups_not_ready/topic", kWarning, kReadiness, "See the replicas' problems"},
     {"apply_hangs", kError, kReadiness,

@@ -16,6 +16,7 @@
 #include "quorum/context/level_floor.h"
 #include "quorum/engine.h"
 #include "quorum/guarded.h"
+#include "quorum/log/directory_role.h"
 #include "service/member/safe_start.h"
 #include "storage/directory_hold.h"
 #include "storage/layout.h"
@@ -73,6 +74,12 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> OpenHostDirectory(const Host::Par
   if (*is_member) {
     return storage::Refuse(
         absl::StrCat(storage.path, " belongs to a single quorum: give the host a directory of its own"));
+  }
+  if (has(quorum::kRestoreFolder).value_or(false)) {
+    return storage::Refuse(
+        absl::StrCat(storage.path,
+                     " was restored as a member's directory, which a host would ignore. Empty it, start and stop the "
+                     "host once, and repeat quorate backup restore with --group"));
   }
   if (*has_groups && !*has_log) {
     const absl::Status lost = storage::CheckNeverUsed(storage.files, storage::JoinPath(storage.path, kLogFolder));

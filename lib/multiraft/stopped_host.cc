@@ -16,6 +16,7 @@
 #include "quorum/admin/recovery/replica_copy.h"
 #include "quorum/recover.h"
 #include "quorum/state/snapshots/backup_files.h"
+#include "raft/epoch_gaps.h"
 #include "storage/directory_marks.h"
 #include "storage/layout.h"
 #include "storage/refusal.h"
@@ -71,9 +72,11 @@ class OfflineHost final : public StoppedHost {
   }
 
   absl::StatusOr<std::string> RejoinGroup(ClusterId group, Epoch epoch) override {
-    if (const Epoch own = catalog().Reach(group).epoch; own >= epoch) {
-      return storage::Refuse(absl::StrCat("this replica is in epoch ", own.value(), ", so a recovery in epoch ",
-                                          epoch.value(), " hasn't left it behind"));
+    if (const Epoch own = catalog().Reach(group).epoch;
+        int64_t{epoch.value()} - own.value() < raft::kLeftBehindEpochGap) {
+      return storage::Refuse(absl::StrCat("this replica is in epoch ", own.value(), ", so epoch ", epoch.value(),
+                                          " can't come from a recovery that has left it behind: give the epoch that "
+                                          "the recovery has printed"));
     }
     absl::StatusOr<std::string> kept =
         quorum::PathForOldReplica(options_.storage.files, options_.storage.path, "-" + group.ToString());
@@ -98,6 +101,12 @@ class OfflineHost final : public StoppedHost {
     const bool has_replica = old.has_value() && old->origin != Definition::Origin::kDeleted;
     if (has_replica && !options.replace)
       return MakeError(Reason::kInUse, Outcome::kNotApplied, "this host has a replica of the group");
+    // Other hosts may run the group. They would drop it unasked for a higher generation, or ignore an equal one.
+    if (!has_replica && !options.generation.has_value()) {
+      return storage::Refuse(
+          "this host has no replica of the group, so it doesn't know the others' generation, which quorate member list "
+          "shows. To give up every write since the backup on all hosts, name a higher one with --generation");
+    }
     const uint32_t last = old.has_value() ? old->generation : 0;
     const uint32_t generation = options.generation.value_or(last + 1);
     if (generation <= last) return storage::Refuse(absl::StrCat("the generation must be above ", last));

@@ -84,8 +84,9 @@ class JaasParser {
     const absl::string_view before = text_.substr(0, token_at_);
     const size_t line_at = before.rfind('\n') + 1;  // npos + 1 is 0
     std::string problem = absl::StrCat("expected ", what);
-    if (kind_ == Kind::kUnclosed) problem = "a quote or a comment isn't closed";
-    if (kind_ == Kind::kNotUtf8) problem = absl::StrCat("a name or value ", kNotFileText);
+    if (kind_ == Kind::kUnclosed) problem = "a quote or a comment isn't closed, or a value has a line end";
+    const bool has_zero = text_.substr(token_at_, 2).find('\0') != absl::string_view::npos;  // as in wider encodings
+    if (kind_ == Kind::kNotUtf8 || has_zero) problem = absl::StrCat("a name or value ", kNotFileText);
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat(problem, " (line ", 1 + std::count(before.begin(), before.end(), '\n'), ", column ",
                                   1 + token_at_ - line_at, ")"));
@@ -125,7 +126,7 @@ class JaasParser {
         // A value that was copied from a properties file into a variable keeps its line continuations.
         rest_.remove_prefix(1);
       } else if (absl::StartsWith(rest_, "//")) {
-        rest_.remove_prefix(std::min(rest_.find('\n'), rest_.size()));
+        rest_.remove_prefix(std::min(rest_.find_first_of("\r\n"), rest_.size()));
       } else if (absl::StartsWith(rest_, "/*")) {
         const size_t end = rest_.find("*/", 2);
         if (end == absl::string_view::npos) return false;

@@ -371,6 +371,14 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(FileStorageOp
   if (!place.ok()) return place.status();
   options.path = *std::move(place);
   const std::string& path = options.path;
+  // Even a look at the log writes, and the backup would then fail its checksums (formats/backup.md).
+  if (const size_t at = path.rfind("/directories/");
+      at != std::string::npos && files->Exists(storage::JoinPath(path.substr(0, at), "node-index")).value_or(false)) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                     absl::StrCat(path,
+                                  " is a part of a backup, which must stay as it is: use quorate backup verify, "
+                                  "or quorate backup restore"));
+  }
   // Looked at before the lock is taken, so that asking leaves no trace in a directory that isn't ours.
   absl::StatusOr<bool> formatted = files->Exists(storage::JoinPath(path, storage::kMetaPropertiesName));
   if (!formatted.ok()) return formatted.status();

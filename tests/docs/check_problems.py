@@ -19,7 +19,7 @@ REGENERATE = "QUORATE_REWRITE=1 python3 -B tests/docs/check_problems.py"
 STRING = r'"(?:[^"\\]|\\.)*"'
 TEXT = rf"{STRING}(?:\s+{STRING})*"
 ROW = rf'\{{"([\w/]+)", (k\w+), (k\w+)(?:,\s+(k\w+|{TEXT}))?\}}'
-COMMAND = r"quorate [a-z-]+(?: set| [a-z][a-z-]{3,})?(?: --[\w-]+| \d+| [A-Z_]{2,})*|ulimit -n"
+COMMAND = r"quorate [a-z-]+(?: set| [a-z][a-z-]{3,})?(?: --[\w=-]+| \d+| [A-Z_]{2,})*|ulimit -n"
 NAME = r"\w+(?:(?:[./_=]|::)\w[\w-]*)+|\b\w*[a-z][A-Z]\w+|::"
 SECTION = re.compile(r"^### `(\w+)`\n\n(.*?)(?=^#|\Z)", re.MULTILINE | re.DOTALL)
 

@@ -159,6 +159,7 @@ TEST_CASE("The JAAS parser handles words, quotes, escapes and comments as Java d
   REQUIRE(file.ok());
   CHECK(file->at("KafkaServer").size() == 2);
   CHECK(file->at("x.KafkaServer").empty());
+  CHECK(ParseJaasFile("// why\rA {\r M required;\r};\r").value().contains("A"));
 }
 
 TEST_CASE("A JAAS value may keep the line continuations of a properties file") {
@@ -179,6 +180,7 @@ TEST_CASE("A JAAS error gives the line and column, and quotes none of the input"
   CHECK(ParseJaasFile("// B\xfcro\nA { M required p=\"\\374\"; };")->at("A")[0].options.at("p") == "\xc3\xbc");
   CHECK(ParseJaasFile("A {\n M required p=\"Z\xfcrich\"; };").status().message() ==
         "a name or value isn't UTF-8 text: save the file as UTF-8 (line 2, column 15)");
+  CHECK(absl::StrContains(ParseJaasFile(absl::string_view("/\0/\0", 4)).status().message(), "isn't UTF-8"));
 }
 
 }  // namespace

@@ -227,6 +227,7 @@ absl::StatusOr<std::vector<ConfigChange>> Changes(const ConfigsArgs& args, const
     if (!text.ok()) return text.status();
     absl::StatusOr<std::vector<ConfigChange>> added = ParseConfigFile(*text, args.add_file);
     if (!added.ok()) return added.status();
+    if (added->empty()) return Bad(absl::StrCat(args.add_file, " has no setting"));
     changes = *std::move(added);
   }
   for (ConfigChange& change : ParseDeletedConfigs(args.remove)) changes.push_back(std::move(change));

@@ -44,8 +44,9 @@ int ShowBackup(const absl::StatusOr<BackupInfo>& backup, absl::string_view verdi
                << backup->position.epoch.value() << "\nCreated:    " << CreationText(backup->created)
                << "\nState:      " << (backup->is_database ? "a database, " : "a snapshot, ") << backup->bytes
                << " bytes\nConfirmed:  "
-               << (backup->is_confirmed ? "yes, a majority of the voters had this state"
-                                        : "no, a majority of the voters did not show this state")
+               << (backup->is_confirmed  ? "yes, a majority of the voters had this state"
+                   : backup->is_database ? "no, a majority of the voters did not show this state"
+                                         : "no, only databases are compared before a backup")
                << '\n'
                << verdict << '\n';
   return kExitOk;

@@ -102,7 +102,14 @@ absl::StatusOr<ControllerChanges> PlanControllers(const std::vector<Voter>& want
   std::ranges::sort(leaving, {}, [&](const ReplicaStatus& voter) {
     return std::pair(voter.key.id == quorum.leader, voter.last_fetch);
   });
-  for (const ReplicaStatus& voter : leaving) changes.removed.push_back(voter.key);
+  for (const ReplicaStatus& voter : leaving) {
+    // The removal wouldn't bar its real directory, so the node would join again at once.
+    if (voter.key.directory.is_zero() && IsFetching(quorum, voter)) {
+      return Bad(absl::StrCat("the new quorum hasn't recorded the directory of node ", voter.key.id.value(),
+                              " yet: repeat this command in a few seconds"));
+    }
+    changes.removed.push_back(voter.key);
+  }
   return changes;
 }
 

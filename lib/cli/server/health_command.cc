@@ -145,13 +145,20 @@ std::vector<HealthProblem> AwaitHealth(const HealthArgs& args, const Context& co
   return problems;
 }
 
-// A member's or a host's port answers, but doesn't speak Kafka's protocol.
-std::unique_ptr<MemberAdminClient> FindEmbedded(const std::vector<HealthProblem>& of_cluster, const HealthArgs& args,
+// A member's or a host's port answers, but doesn't speak Kafka's protocol. If it refuses this caller, that becomes the
+// problem.
+std::unique_ptr<MemberAdminClient> FindEmbedded(std::vector<HealthProblem>& of_cluster, const HealthArgs& args,
                                                 const Context& context) {
   if (!IsOutOfReach(of_cluster) || !absl::StrContains(of_cluster.front().message, "this port doesn't serve"))
     return nullptr;
   absl::StatusOr<RunningProcess> process = ReachProcess(context, args.connection);
-  return process.ok() ? std::move(process->embedded) : nullptr;
+  if (process.ok()) return std::move(process->embedded);
+  if (absl::IsPermissionDenied(process.status()) || absl::IsUnauthenticated(process.status()) ||
+      absl::StrContains(process.status().message(), "certificate")) {
+    of_cluster = {{"unreachable", std::string(process.status().message()),
+                   "Name a certificate that may administer this process in the file of --command-config"}};
+  }
+  return nullptr;
 }
 
 int RunHealth(const HealthArgs& args, const CLI::App& program, const Context& context) {

@@ -132,8 +132,10 @@ HostHealth HostSurvey::SurveyGroups(const HostDescription& host) const {
     const GroupPurpose purpose = parts_.owner->purpose(affected.front());
     std::string subject = NameOfGroup(affected.front(), purpose);
     if (affected.size() > 1) absl::StrAppend(&subject, " (and ", affected.size() - 1, " more)");
-    health.problems.push_back(QuoteProblem(
-        subject + ": ", OfSparePart(purpose.topic.empty() ? problem : WithArgument(problem, "TOPIC", purpose.topic))));
+    const HealthProblem completed = purpose.topic.empty()
+                                        ? WithArgument(problem, "GROUP_ID", affected.front().ToString())
+                                        : WithArgument(problem, "TOPIC", purpose.topic);
+    health.problems.push_back(QuoteProblem(subject + ": ", OfSparePart(completed)));
   }
   if (2 * unready > groups) {
     health.problems.push_back(MakeProblem(parts_.owner->kind, "groups_not_ready",

@@ -78,6 +78,9 @@ class Operator:
         else:
             for quorum, backup in zip(self.quorums, backups, strict=True):
                 self.ask("backup", "create", backup, *quorum, *["--topic", TOPIC] * (self.kind == "cluster")).must()
+        if self.kind == "node":
+            said = attempt(service.quorate, "member", "inspect", backups[0] / "directories" / "0")[1]
+            require("a part of a backup" in said, f"a look may change the backup: {said}")
         for backup in backups:
             require("The backup is intact" in self.run("backup", "verify", backup), "no verdict")
         damaged = shutil.copytree(backups[0], service.folder / "damaged", ignore=shutil.ignore_patterns("*journal*"))
@@ -106,6 +109,8 @@ class Operator:
             eventually("the partitions are recovered", lambda: "No partition lacks" in self.ask(
                 "member", "recover", "--topic", TOPIC, "--execute").text, 60)
         if self.kind == "host":
+            line = self.health().await_problem("too_few_voters")
+            run_printed(service.quorate, line, known={"LIST": service.members(*IDS)})
             self.set_members(*IDS)
 
     def restore(self, backups: list[Path]) -> None:
@@ -256,11 +261,29 @@ def rejoin_keeps_the_old_log(service: Service) -> None:
         return first.split()[header.split().index("LOG-END")]
 
     newer = log_end(service.data(2), *group)
+    require(attempt(service.quorate, "member", "recover", service.data(2), *group, "--rejoin", 9)[0] == 1,
+            "a replica goes without a recovery")
     formed = operator.run("member", "recover", service.data(1), *group, "--execute")
     (kept,) = re.findall(r"old log is in (\S+)\.", run_printed(service.quorate, formed.partition("Then")[0],
                                                               known={"DIR": service.data(2)}))
     require(log_end(kept) == newer, "the newer writes are gone")
     require(any(Path(kept).glob("*.checkpoint")), "the snapshots are gone")
+
+
+@row(**dict.fromkeys(("member", "cluster", "node"), "only a host restores beside replicas that it doesn't know"))
+def restore_on_a_new_disk(service: Service) -> None:
+    service.found(admin=1)
+    operator = Operator(service)
+    restore = ["backup", "restore", operator.back_up()[0], "--to", service.data(4)]
+    operator.run(*restore)
+    require("with --group" in service.launch(4).text, "a host ignores a restore")
+    service.kill(4)
+    shutil.rmtree(service.data(4))
+    service.start(4)
+    service.stop(4)
+    restore += operator.quorums[0]
+    require("--generation" in attempt(service.quorate, *restore)[1], "the running group is replaced unasked")
+    operator.run(*restore, "--generation", 1)
 
 
 @row(**NO_DECLARATION)
