@@ -218,6 +218,7 @@ constexpr ProblemKind kOfQuorums[] = {
     {"too_few_voters/topic", kWarning, kNextStop,
      "Start the partition's instances, and wait for their copies. After a recovery, confirm it first"},
     {"apply_behind", kWarning, kReadiness, "Read and write at other members, and speed this one up or lower the load"},
+    {"apply_behind/refusing", kWarning, kNothing, "Write at other members, and speed this one up or lower the load"},
     {"overloaded", kWarning, kNothing, "Lower the load, or speed up the state machine, the disks or the links"},
     {"slow_disk", kWarning, kNextStop, "Check the disk, and replace it if this lasts"},
     {"damaged", kWarning, kNextStop, "Keep the other members running, because the repair needs them"},

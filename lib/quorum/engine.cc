@@ -471,7 +471,7 @@ void Engine::Flush() {
     calls_.ExpireCalls();
     feed_.FeedSink(/*is_awaited=*/write_path_.has_writes() || !calls_.reads().NextDeadline().is_infinite());
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
-    calls_.admission().AfterEvents(feed_.reached(), lag_.awaited());
+    calls_.admission().AfterEvents(feed_.reached(), lag_.awaited(), lag_.share());
     UpdateLeadership();
     catch_up_.AfterEvents();
     lag_.AfterEvents(catch_up_);

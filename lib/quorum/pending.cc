@@ -255,7 +255,7 @@ void PendingProposals::Expire(Instant now, size_t most) {
     // is, so that the offsets behind it hold; nobody waits for it any more.
     waiter->Complete(MakeError(
         Reason::kDeadlineExceeded, Outcome::kUnknown,
-        absl::StrCat("the proposal's deadline passed before a majority of the voters had ", "stored it (offset ",
+        absl::StrCat("the proposal's deadline passed before it was committed and applied", " (offset ",
                      waiter->base_offset.value(), ", epoch ", waiter->epoch.value(), "); it may still take effect")));
   }
 }

@@ -119,6 +119,7 @@ TEST_CASE("configs refuses invalid arguments, and says what is wrong", "[cli]") 
       {"--alter", "--topic", "t", "--add-config", "=b"},
       {"--alter", "--topic", "t", "--add-config", "a=b", "--add-config-file", "f"},
       {"--alter", "--topic", "t", "--add-config-file", "/nowhere/at/all"},
+      {"--alter", "--topic", "t", "--add-config-file", "/dev/null"},
   };
   for (const std::vector<std::string>& args : wrong) {
     CAPTURE(args);

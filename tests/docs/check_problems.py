@@ -32,6 +32,7 @@ CASES = {
     "host": "On a host",
     "topic": "On an instance, for its sharded state",
     "node": "On a node, for the controllers' quorum",
+    "apply_behind/refusing": "From 2 s on",
     "apply_hangs/callback": "For a publisher, watcher or callback",
     "certificate_expiring/invalid": "Once the certificate is invalid",
     "certificate_refused/since_start": "If so since the start",

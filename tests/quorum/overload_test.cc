@@ -154,6 +154,51 @@ TEST_CASE("M-73: a follower refuses the writes that it can't apply in time", "[q
   CHECK(trio.others.refused == 100);
 }
 
+TEST_CASE("M-73: a follower that refuses default timeouts says so", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(5));
+  const int follower = trio.leader % 3 + 1;
+  trio.ThreadOf(follower).SlowDown(absl::Milliseconds(60));
+  for (int write = 0; write < 360; ++write, trio.RunFor(absl::Milliseconds(50))) trio.Write(trio.leader);
+  const QuorumDescription member = trio.NodeOf(follower).Describe();
+  CHECK(std::ranges::count(member.problems, "apply_behind", &HealthProblem::kind) == 1);
+  CHECK(member.not_ready.empty());
+}
+
+TEST_CASE("M-73: a follower that hangs stops forwarding writes", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(1));
+  const int follower = trio.leader % 3 + 1;
+  trio.ThreadOf(follower).SlowDown(absl::Hours(1));
+  for (int write = 0; write < 120; ++write, trio.RunFor(absl::Milliseconds(100))) trio.Write(trio.leader);
+  trio.NodeOf(follower).Write({.records = {"1"}}, trio.others.Next());
+  trio.RunFor(absl::Seconds(6));
+  trio.ThreadOf(follower).Recover();
+  trio.RunFor(absl::Seconds(1));
+  CHECK(trio.others.refused == 1);
+}
+
+TEST_CASE("M-73: an import that fills a follower's link lets its other writes pass", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(10));
+  const int follower = trio.leader % 3 + 1;
+  for (int write = 0; write < 20; ++write, trio.RunFor(absl::Milliseconds(400))) {
+    while (trio.others.open < 1000) {
+      trio.NodeOf(follower).Write({.records = {std::string(10'000, '0')}, .timeout = absl::Minutes(1)},
+                                  trio.others.Next());
+    }
+    trio.Write(follower);
+  }
+  trio.RunFor(absl::Seconds(5));
+  CHECK(trio.writes.succeeded == 20);
+}
+
+TEST_CASE("M-74: followers at half the leader's speed set its pace", "[quorum][overload]") {
+  TimedTrio trio(absl::Milliseconds(20));
+  trio.ThreadOf(trio.leader).SlowDown(absl::Milliseconds(10));
+  for (int write = 0; write < 3000; ++write, trio.RunFor(absl::Milliseconds(10))) trio.Write(trio.leader);
+  const Offset followed = trio.NodeOf(trio.leader % 3 + 1).Describe().applied_end;
+  CHECK(trio.NodeOf(trio.leader).Describe().applied_end - followed < 100);
+  CHECK(trio.writes.succeeded >= 1500 * 8 / 10);
+}
+
 TEST_CASE("M-73: one slow record fails no write at a follower", "[quorum][overload]") {
   TimedTrio trio(absl::Milliseconds(1));
   const int follower = trio.leader % 3 + 1;

@@ -63,8 +63,9 @@ void Lag::MeasureOwnWait(const CatchUp& catch_up) {
   } else if (timed_.at.is_infinite() && committed >= timed_.end) {
     timed_.at = context_.Now();
   }
-  // The round under way may be one slow record, so it counts only after another slow one.
-  own_wait_ = std::max(timed_wait_, catch_up.LastingLag() < raft::kBusyLag ? catch_up.LastingLag() : catch_up.Lag());
+  // The round under way may be one slow record, so it counts only after another slow one, or once it looks like a hang.
+  const bool may_be_one = catch_up.LastingLag() < raft::kBusyLag && catch_up.Lag() < kReviewPeriod;
+  own_wait_ = std::max(timed_wait_, may_be_one ? catch_up.LastingLag() : catch_up.Lag());
 }
 
 // A host's quiet group often has no records of its own to measure. Its next one will still wait for a thread.
@@ -204,6 +205,8 @@ void Lag::WatchFollowers(Instant now) {
   });
   const std::vector<Voter>& voters = context_.core->voters();
   size_t caught_up = 1;
+  size_t near = 1;  // within a second
+  bool has_working_voter = false;
   NodeId slow_voter = kNoNode;
   std::map<ReplicaKey, Review> reviews;
   // A majority that got a second behind would fail its own callers, so the throttle begins before that.
@@ -212,7 +215,10 @@ void Lag::WatchFollowers(Instant now) {
     const bool votes = std::ranges::any_of(voters, [&](const Voter& voter) { return voter.key.Matches(replica.key); });
     const Note* const note = replica.busy ? NoteOf(replica.key) : nullptr;
     // A voter that is down isn't busy, but its log ends.
-    if (votes && (note != nullptr ? LagBy(now, *note) : LagAt(now, replica.durable_end)) <= lag_max) {
+    const absl::Duration lag = note != nullptr ? LagBy(now, *note) : LagAt(now, replica.durable_end);
+    if (votes && lag <= kCaughtUpLag) ++near;
+    has_working_voter |= votes && note != nullptr && !note->is_starting && now - note->at <= kLagNoteLife;
+    if (votes && lag <= lag_max) {
       ++caught_up;
     } else if (votes && note != nullptr) {
       slow_voter = replica.key.id;
@@ -227,8 +233,10 @@ void Lag::WatchFollowers(Instant now) {
   }
   reviews_ = std::move(reviews);
   if (2 * caught_up <= voters.size() && awaited_ == kNoNode) awaited_ = slow_voter;
+  // A majority that fell ever further behind would need as long to take over from this leader.
+  share_ = 2 * near <= voters.size() && has_working_voter ? kLeastShare : kThrottledShare;
   SharedWindow* const shared = context_.tenancy.shared_window();
-  if (awaited_ != kNoNode && shared != nullptr) shared->EngageThrottle(now);
+  if (awaited_ != kNoNode && shared != nullptr) shared->EngageThrottle(now, share_);
 }
 
 // Returns nothing if nobody waits for the replica. The wait begins before it stops being caught up, and ends well

@@ -46,6 +46,8 @@ class Lag {
   void ExpectNewcomer(NodeId node);
   // The replica for which the leader is throttled; kNoNode if it isn't.
   [[nodiscard]] NodeId awaited() const { return awaited_; }
+  // The share of its time that the leader may work meanwhile.
+  [[nodiscard]] double share() const { return share_; }
 
   // How long this replica's own committed records have lately waited, at worst.
   [[nodiscard]] absl::Duration own_wait() const;
@@ -110,6 +112,7 @@ class Lag {
   Instant watched_at_;
   std::map<ReplicaKey, Review> reviews_;
   NodeId awaited_ = kNoNode;
+  double share_ = 1;
 };
 
 }  // namespace quorate::quorum

@@ -80,8 +80,8 @@ void SharedWindow::Probe(WriteWindow::Ticket ticket, Instant posted_at) {
 void SharedWindow::NoteWork(Instant now, absl::Duration work, bool leads) {
   if (now >= engaged_until_.load(std::memory_order_relaxed)) return;
   const MutexLock lock(mutex_);
-  for_all_.Charge(now, work / apply_threads_);
-  if (leads) for_leaders_.Charge(now, work / apply_threads_, 1 - kThrottledShare);
+  for_all_.Charge(now, work / apply_threads_, now < tight_until_.load() ? kLeastShare : kThrottledShare);
+  if (leads) for_leaders_.Charge(now, work / apply_threads_, kLeastShare);
 }
 
 }  // namespace quorate::quorum

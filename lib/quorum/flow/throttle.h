@@ -16,6 +16,8 @@ namespace quorate::quorum {
 
 // An equally fast replica then needs four times its lag to catch up.
 inline constexpr double kThrottledShare = 0.75;
+// While no majority is caught up although it works, the first share hasn't been enough.
+inline constexpr double kLeastShare = 1 - kThrottledShare;
 // A replica within this time of its leader is caught up.
 inline constexpr absl::Duration kCaughtUpLag = absl::Seconds(1);
 // A leader checks this often whether an awaited replica gains, and what a minimal batch costs.

@@ -173,12 +173,12 @@ void Admission::NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> ba
 
 // ---- Finishing ----
 
-void Admission::AfterEvents(Offset applied, NodeId awaited) {
+void Admission::AfterEvents(Offset applied, NodeId awaited, double share) {
   applied_ = applied;
   context_.turns.End(Work::kWindow);
   const int64_t worked_ns = worked_ns_.load(std::memory_order_relaxed) - charged_ns_;
   charged_ns_ += worked_ns;
-  if (awaited != kNoNode && worked_ns > 0) throttle_.Charge(context_.Now(), absl::Nanoseconds(worked_ns));
+  if (awaited != kNoNode && worked_ns > 0) throttle_.Charge(context_.Now(), absl::Nanoseconds(worked_ns), share);
   if (awaited != kNoNode || !has_problem()) awaited_ = awaited;
   if (batches_.empty() && !proposals_.has_held() && !has_problem() && standing_since_.is_infinite()) return;
   if (context_.core->role() != ReplicaRole::kLeader || context_.core->epoch() != epoch_) return Reset();

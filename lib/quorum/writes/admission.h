@@ -35,8 +35,8 @@ class Admission {
   void NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch);
   // The apply thread calls it after each call of the state machine.
   void NoteWork(int64_t nanos) { worked_ns_.fetch_add(std::max<int64_t>(nanos, 1), std::memory_order_relaxed); }
-  // Call it after every few events, with the state machine's position and Lag::awaited.
-  void AfterEvents(Offset applied, NodeId awaited);
+  // Call it after every few events, with the state machine's position, Lag::awaited and Lag::share.
+  void AfterEvents(Offset applied, NodeId awaited, double share);
   // Whether it has held proposals within the last second.
   [[nodiscard]] bool is_overloaded() const { return context_.Now() < held_until_; }
   [[nodiscard]] Instant NextDeadline() const;

@@ -252,15 +252,21 @@ void LeaderCaller::ServeHere(Instant now) {
 
 void LeaderCaller::SendToLeader(Instant now) {
   is_gathering_ = bytes_on_wire_ > 0 && now < next_message_at_;
-  const auto has_room = [&] {
-    return bytes_on_wire_ == 0 || bytes_on_wire_ + calls_.at(*unsent_.begin()).request.size() <= kCallBytesOnWireMax;
+  if (is_gathering_) return;
+  const auto has_room = [&](uint64_t id) {
+    return bytes_on_wire_ == 0 || bytes_on_wire_ + calls_.at(id).request.size() <= kCallBytesOnWireMax;
   };
-  if (is_gathering_ || !has_room()) return;
+  // M-73: beside an import that fills the wire, every other message begins with the call that has the least time.
+  const auto first = [&] {
+    if (last_message_ % 2 == 0 || unsent_.size() == 1) return *unsent_.begin();
+    return *std::ranges::min_element(unsent_, {}, [this](uint64_t id) { return calls_.at(id).deadline; });
+  }();
+  if (!has_room(first)) return;
   std::string bytes;
   AppendLittleEndian(epoch_.value(), &bytes);
   AppendLittleEndian(++last_message_, &bytes);
-  while (!unsent_.empty() && has_room()) {
-    const uint64_t id = unsent_.extract(unsent_.begin()).value();
+  for (uint64_t id = first; id != 0 && has_room(id); id = unsent_.empty() ? 0 : *unsent_.begin()) {
+    unsent_.erase(id);
     Pending& call = calls_.at(id);
     PutAttempt({id, ++call.attempts}, &bytes);
     AppendLittleEndian(static_cast<uint8_t>(call.kind), &bytes);

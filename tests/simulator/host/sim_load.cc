@@ -156,11 +156,18 @@ class LoadScene {
     // Propose follows no leader, so its caller does when the balancer has just moved one.
     const Instant deadline = world_.scheduler.now() + timeout;
     node->Propose(proposal, [&world = world_, group, proposal, done, deadline](absl::StatusOr<Proposed> result) {
-      const std::optional<StatusDetail> detail = DetailOf(result.status());
-      const bool has_moved = detail.has_value() && detail->reason == Reason::kNotLeader && detail->leader.has_value();
-      QuorumNode* const next = has_moved ? world.NodeOf(detail->leader->id.value(), group) : nullptr;
-      if (next == nullptr || world.scheduler.now() >= deadline) return done(result);
-      next->Propose({.records = proposal.records, .timeout = deadline - world.scheduler.now()}, done);
+      const Reason reason = ReasonOf(result.status());
+      const bool has_moved = (reason == Reason::kNotLeader || reason == Reason::kNoLeader) &&
+                             OutcomeOf(result.status()) == Outcome::kNotApplied;
+      if (!has_moved) return done(result);
+      // The old leader may not know its successor yet.
+      const absl::Duration pause = absl::Milliseconds(reason == Reason::kNoLeader ? 20 : 0);
+      world.scheduler.After(
+          pause, testing::simulator::EventKind::kTask, -1, [&world, group, proposal, done, deadline, result] {
+            QuorumNode* const next = world.NodeOf(world.groups[group].stories.back().leaders.rbegin()->second, group);
+            if (next == nullptr || world.scheduler.now() >= deadline) return done(result);
+            next->Propose({.records = proposal.records, .timeout = deadline - world.scheduler.now()}, done);
+          });
     });
   }
 

@@ -10,6 +10,7 @@
 #include "base/problem_kinds.h"
 #include "base/recent_problems.h"
 #include "quorum/context/no_leader_text.h"
+#include "quorum/flow/write_window.h"
 #include "quorum/state/state_versions.h"
 #include "raft/voter_set.h"
 
@@ -64,6 +65,10 @@ void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* p
       problems->push_back(
           MakeProblem("apply_behind", "committed records wait " + text(lag) + " for the state machine" + cause));
     }
+  } else if (has_caught_up && quorum.role == ReplicaRole::kFollower && member.lag.own_wait() > kHoldMax) {
+    problems->push_back(MakeProblem("apply_behind/refusing",
+                                    "committed records wait " + text(member.lag.own_wait()) +
+                                        " for the state machine, so writes with the default timeout are refused here"));
   }
   const absl::Duration disk_stall = member.context.options.timeouts.disk_stall;
   if (disk_stall > absl::ZeroDuration() && quorum.disk_age >= disk_stall) {
