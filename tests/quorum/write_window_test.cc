@@ -87,16 +87,6 @@ TEST_CASE("M-175: the batches of stuck groups leave a host's window to the other
 }
 
 // Only the test runs the apply thread's tasks.
-TEST_CASE("M-73: cheap records don't keep opening the window for dear ones", "[quorum][window]") {
-  Rounds rounds;
-  for (const bool is_second : {false, true}) {
-    rounds.Run(5, kFree, kFree, absl::Milliseconds(1));
-    rounds.Run(1, kFree, kFree, absl::Milliseconds(100));
-    CHECK((rounds.Run(5, kFree, kFree, absl::Milliseconds(1)) <= 2) == is_second);
-  }
-  CHECK(rounds.Run(1020, kFree, kFree, absl::Milliseconds(1)) > 100);
-}
-
 struct OwnApplyThread final : ExecutorFactory {
   std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
     return name == "quorate-apply" ? own.MakeSerial(name) : others->MakeSerial(name);

@@ -67,18 +67,7 @@ void WriteWindow::OnFinish(Instant now, const Ticket& ticket, int64_t waited_ns,
   const double factor =
       waited > target ? 1 - (waited - target) / took : target / std::max(waited, kTargetSeconds / kWindowGrowth);
   const int64_t fits = std::max(floor(), static_cast<int64_t>(ahead * factor));
-  // One stall says nothing. After a second one, cheap records have probably opened the window for dear ones.
-  if (waited > std::max(kTargetPerFastest * kTargetSeconds, kWindowGrowth * target)) {
-    const bool is_second =
-        was_quick_ && !overshot_at_.is_infinite() && now - overshot_at_ < kReviewPeriod + absl::Seconds(took);
-    if (is_second) frozen_until_ = now + kHoldMax;
-    was_quick_ = false;
-    overshot_at_ = now;
-  }
-  was_quick_ |= waited <= target;
-  if (waited <= target && now < frozen_until_) return;
   if (waited > target) {
-    if (now < frozen_until_) frozen_until_ = now + kHoldMax;
     limit_ = std::min(limit_, fits);
     // If it is the fixed cost that has risen, smaller batches only lower the rate. So one minimal batch measures it.
     is_probing_ = has_fixed_cost_ && now >= probe_at_;

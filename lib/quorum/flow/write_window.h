@@ -68,10 +68,7 @@ class WriteWindow {
   int64_t initial_;
   bool has_fixed_cost_;
   int64_t limit_ = initial_;
-  Instant confirmed_at_;                       // when a batch last set the limit
-  Instant overshot_at_ = Instant::Infinite();  // when a batch last took far longer than the target, after a quick one
-  Instant frozen_until_;
-  bool was_quick_ = false;
+  Instant confirmed_at_;  // when a batch last set the limit
   double fastest_ = 0;
   Instant probe_at_;
   bool is_probing_ = false;

@@ -161,13 +161,11 @@ class LoadScene {
                              OutcomeOf(result.status()) == Outcome::kNotApplied;
       if (!has_moved) return done(result);
       // The old leader may not know its successor yet.
-      const absl::Duration pause = absl::Milliseconds(reason == Reason::kNoLeader ? 20 : 0);
-      world.scheduler.After(
-          pause, testing::simulator::EventKind::kTask, -1, [&world, group, proposal, done, deadline, result] {
-            QuorumNode* const next = world.NodeOf(world.groups[group].stories.back().leaders.rbegin()->second, group);
-            if (next == nullptr || world.scheduler.now() >= deadline) return done(result);
-            next->Propose({.records = proposal.records, .timeout = deadline - world.scheduler.now()}, done);
-          });
+      world.After(absl::Milliseconds(20), [&world, group, proposal, done, deadline, result] {
+        QuorumNode* const next = world.NodeOf(world.groups[group].stories.back().leaders.rbegin()->second, group);
+        if (next == nullptr || world.scheduler.now() >= deadline) return done(result);
+        next->Propose({.records = proposal.records, .timeout = deadline - world.scheduler.now()}, done);
+      });
     });
   }
 
