@@ -188,9 +188,8 @@ constexpr ProblemKind kOfQuorums[] = {
     {"no_leader/node", kError, kReadiness, kStartControllers},
     {"no_leader/host", kError, kReadiness,
      "Start the missing hosts, and wait while this one copies its replicas. Call DeleteGroup here only if the group "
-     "was "
-     "deleted. Use quorate member recover only if most of the group's disks are lost, and no host names a leader for "
-     "it"},
+     "was deleted. Use quorate member recover only if most of the group's disks are lost, and no host names a leader "
+     "for it"},
     {"no_leader/topic", kError, kReadiness, kStartInstances},
     {"not_voting", kWarning, kReadiness, "Wait, unless the cause names a step to take"},
     {"not_voting/node", kWarning, kReadiness, "Replace no other disk until this node is ready"},

@@ -205,7 +205,7 @@ void Lag::WatchFollowers(Instant now) {
   });
   const std::vector<Voter>& voters = context_.core->voters();
   size_t caught_up = 1;
-  size_t near = 1;  // within a second
+  size_t within_a_second = 1;
   bool has_working_voter = false;
   NodeId slow_voter = kNoNode;
   std::map<ReplicaKey, Review> reviews;
@@ -216,7 +216,7 @@ void Lag::WatchFollowers(Instant now) {
     const Note* const note = replica.busy ? NoteOf(replica.key) : nullptr;
     // A voter that is down isn't busy, but its log ends.
     const absl::Duration lag = note != nullptr ? LagBy(now, *note) : LagAt(now, replica.durable_end);
-    if (votes && lag <= kCaughtUpLag) ++near;
+    if (votes && lag <= kCaughtUpLag) ++within_a_second;
     has_working_voter |= votes && note != nullptr && !note->is_starting && now - note->at <= kLagNoteLife;
     if (votes && lag <= lag_max) {
       ++caught_up;
@@ -234,7 +234,7 @@ void Lag::WatchFollowers(Instant now) {
   reviews_ = std::move(reviews);
   if (2 * caught_up <= voters.size() && awaited_ == kNoNode) awaited_ = slow_voter;
   // A majority that fell ever further behind would need as long to take over from this leader.
-  share_ = 2 * near <= voters.size() && has_working_voter ? kLeastShare : kThrottledShare;
+  share_ = 2 * within_a_second <= voters.size() && has_working_voter ? kLeastShare : kThrottledShare;
   SharedWindow* const shared = context_.tenancy.shared_window();
   if (awaited_ != kNoNode && shared != nullptr) shared->EngageThrottle(now, share_);
 }
