@@ -153,11 +153,9 @@ std::unique_ptr<MemberAdminClient> FindEmbedded(std::vector<HealthProblem>& of_c
     return nullptr;
   absl::StatusOr<RunningProcess> process = ReachProcess(context, args.connection);
   if (process.ok()) return std::move(process->embedded);
-  if (absl::IsPermissionDenied(process.status()) || absl::IsUnauthenticated(process.status()) ||
-      absl::StrContains(process.status().message(), "certificate")) {
-    of_cluster = {{"unreachable", std::string(process.status().message()),
-                   "Name a certificate that may administer this process in the file of --command-config"}};
-  }
+  of_cluster = {
+      {"unreachable", std::string(process.status().message()),
+       "If it refuses this caller, name a certificate that may administer it in the file of --command-config"}};
   return nullptr;
 }
 

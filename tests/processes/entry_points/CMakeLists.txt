@@ -19,7 +19,7 @@ entry_points_test(entry_points_commands table.py --rows one_set_of_commands newc
   peer_of_another_authority second_process_with_one_id)
 entry_points_test(entry_points_remedies table.py --rows outdated_list rejoin_keeps_the_old_log retired_instance
   topics_against_the_declaration undelivered_messages recovery_without_an_instance bad_record_on_all_replicas
-  restore_on_a_new_disk)
+  restore_on_a_new_disk operator_without_a_certificate)
 entry_points_test(entry_points_limits table.py --rows clients_fill_the_ports no_descriptor_left short_of_descriptors
   short_of_threads)
 if(TARGET quorate_sqlite)

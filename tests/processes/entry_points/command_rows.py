@@ -218,6 +218,16 @@ def peer_of_another_authority(service: Service) -> None:
     service.await_recovery()
 
 
+@row(**dict.fromkeys(HAS_CONTROLLERS, "their ports speak Kafka's protocol, whose errors name the cause"))
+def operator_without_a_certificate(service: Service) -> None:
+    service.settings["admin"] = 1
+    found_with_certificates(service)
+    (login := service.folder / "login").write_text(
+        f"security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location={service.folder / 'trust'}\n")
+    said = Operator(service).ask("health", "--command-config", login).text
+    require("certificate" in said and "--url" not in said, said)
+
+
 @row(host="duplicate_host reports it (tests/multiraft)")
 def second_process_with_one_id(service: Service) -> None:
     service.found()
