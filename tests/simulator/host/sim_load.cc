@@ -25,6 +25,22 @@ constexpr int kApplyThreads = 4;
 enum class Change { kNone, kRestart, kMove, kCount };
 constexpr auto kChanges = static_cast<uint64_t>(Change::kCount);
 
+// Propose follows no leader, so its caller does when the balancer has just moved one.
+void ProposeAtLeader(World& world, int host, int group, Proposal proposal, Instant deadline,
+                     const std::function<void(const absl::StatusOr<Proposed>&)>& done) {
+  QuorumNode* const node = world.NodeOf(host, group);
+  proposal.timeout = deadline - world.scheduler.now();
+  if (node == nullptr || proposal.timeout <= absl::ZeroDuration()) return done(absl::UnavailableError("no leader"));
+  node->Propose(proposal, [&world, host, group, proposal, deadline, done](const absl::StatusOr<Proposed>& result) {
+    const StatusDetail detail = DetailOf(result.status()).value_or(StatusDetail());
+    if (detail.reason == Reason::kNotLeader && detail.leader.has_value())
+      return ProposeAtLeader(world, detail.leader->id.value(), group, proposal, deadline, done);
+    if (detail.reason != Reason::kNoLeader) return done(result);
+    // The old leader doesn't know its successor yet.
+    world.After(absl::Milliseconds(20), [=, &world] { ProposeAtLeader(world, host, group, proposal, deadline, done); });
+  });
+}
+
 class LoadScene {
  public:
   LoadScene(World& world, int periods) : world_(world), periods_(periods) {}
@@ -149,24 +165,11 @@ class LoadScene {
       if (result.ok()) served->insert(group);
       ended(result.status());
     };
-    QuorumNode* const node =
-        world_.NodeOf(callers_.empty() ? LastLeader(group) : callers_[world_.random.Below(callers_.size())], group);
+    const int host = callers_.empty() ? LastLeader(group) : callers_[world_.random.Below(callers_.size())];
+    QuorumNode* const node = world_.NodeOf(host, group);
     if (node == nullptr) return ended(absl::UnavailableError("the host is down"));
     if (!callers_.empty()) return node->Write(proposal, done);
-    // Propose follows no leader, so its caller does when the balancer has just moved one.
-    const Instant deadline = world_.scheduler.now() + timeout;
-    node->Propose(proposal, [&world = world_, group, proposal, done, deadline](absl::StatusOr<Proposed> result) {
-      const Reason reason = ReasonOf(result.status());
-      const bool has_moved = (reason == Reason::kNotLeader || reason == Reason::kNoLeader) &&
-                             OutcomeOf(result.status()) == Outcome::kNotApplied;
-      if (!has_moved) return done(result);
-      // The old leader may not know its successor yet.
-      world.After(absl::Milliseconds(20), [&world, group, proposal, done, deadline, result] {
-        QuorumNode* const next = world.NodeOf(world.groups[group].stories.back().leaders.rbegin()->second, group);
-        if (next == nullptr || world.scheduler.now() >= deadline) return done(result);
-        next->Propose({.records = proposal.records, .timeout = deadline - world.scheduler.now()}, done);
-      });
-    });
+    ProposeAtLeader(world_, host, group, proposal, world_.scheduler.now() + timeout, done);
   }
 
   std::shared_ptr<OverloadTrial::Calls> Offer(absl::Duration every, absl::Duration span) {
