@@ -6,7 +6,6 @@
 #include "base/invariant.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "quorum/flow/write_window.h"
 #include "quorum/state/session_table.h"
 
 namespace quorate::quorum {
@@ -95,8 +94,7 @@ void PendingProposals::HoldQueued() {
 const ProposalWaiter* PendingProposals::overtaker() const {
   if (!has_held() || first_queued().skips_queue || !most_urgent().in_session) return nullptr;
   // Patient callers' repetitions use up the credit. A hasty one can't wait for more, so it may overdraw.
-  const bool is_hasty = most_urgent().deadline - most_urgent().proposed_at <= kHoldMax;
-  return overtaking_credit_ >= (is_hasty ? -1 : 1) ? &most_urgent() : nullptr;
+  return overtaking_credit_ >= (most_urgent().is_hasty ? -1 : 1) ? &most_urgent() : nullptr;
 }
 
 void PendingProposals::Refuse(const ProposalWaiter& queued, const absl::Status& why) {

@@ -48,6 +48,7 @@ struct ProposalWaiter {
   bool in_session = false;  // its records have their prefixes (session_table.h)
   bool opens_session = false;
   bool skips_queue = false;  // it is the quorum's own, or a timer's
+  bool is_hasty = false;     // its timeout is within the longest hold
   ProposalId id;             // if it is in a session
   bool frees_space = false;
   bool is_tried = false;  // see PendingProposals::tried

@@ -53,7 +53,8 @@ TEST_CASE("find-hanging reports an offline partition, and still searches the oth
   const CommandResult result = RunTransactions(&cluster, {"find-hanging"});
   CHECK(result.exit_code == 1);
   CHECK_THAT(result.out, matchers::Contains("4711"));
-  CHECK(result.err == "error: down-0 wasn't searched: it has no leader.\n");
+  CHECK_THAT(result.err, matchers::Contains("--topic up --partition 0 --start-offset 4711") &&
+                             matchers::Contains("\nerror: down-0 wasn't searched: it has no leader.\n"));
 }
 
 TEST_CASE("transactions list and find-hanging fail while some transactions have no coordinator", "[cli]") {

@@ -38,7 +38,7 @@ TEST_CASE("A replica that has missed a recovery advises to rejoin from its first
              Contains("directories away") && !Contains("--rejoin"));
 }
 
-TEST_CASE("Only a single quorum's messages name its commands", "[raft]") {
+TEST_CASE("A replica's messages name only the commands that work on its kind of process", "[raft]") {
   const TestedProtocol protocol = GENERATE(TestedProtocol::kMember, TestedProtocol::kHost);
   const auto check = [protocol](const std::string& message, const std::string& cause, const std::string& command) {
     CAPTURE(message);
@@ -52,7 +52,9 @@ TEST_CASE("Only a single quorum's messages name its commands", "[raft]") {
   SECTION("left behind") {
     OneCore replica = BoundReplica(protocol);
     replica.Request(2, BeginEpochRequest{Epoch(kRecoveryEpochGap), {OneCore::Address(2)}});
-    check(std::string(replica.halt.value().message()), "left behind", "quorate member recover");
+    const std::string halt(replica.halt.value().message());
+    CHECK_THAT(halt, Contains("left behind") && Contains("quorate member recover") && Contains("--rejoin"));
+    CHECK(absl::StrContains(halt, "--group=") == (protocol == TestedProtocol::kHost));
   }
   SECTION("most disks are lost") {
     OneCore replica = BoundReplica(protocol);
@@ -67,7 +69,7 @@ TEST_CASE("Only a single quorum's messages name its commands", "[raft]") {
     OneCoreSetup setup = WithSnapshot();
     setup.protocol = protocol;
     setup.snapshot->voters.voters[0].key.directory = DirectoryId(Uuid(7, 7));
-    check(OneCore(setup).core->history().not_ready, "voter set", "add-controller");
+    check(OneCore(setup).core->history().not_ready, "voter set", "quorate member set");
   }
 }
 

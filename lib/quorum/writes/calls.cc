@@ -13,6 +13,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/context/no_leader_text.h"
+#include "quorum/flow/write_window.h"
 #include "quorum/state/digest_orders.h"
 #include "quorum/state/gathering.h"
 #include "quorum/state/session_table.h"
@@ -255,6 +256,7 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool skips_qu
     waiter->record_count = waiter->in_session ? waiter->packed.size() : waiter->records.size();
     waiter->proposed_at = context_.Now();
     waiter->deadline = waiter->proposed_at + proposal.timeout;
+    waiter->is_hasty = proposal.timeout <= kHoldMax;
     waiter->epoch = context_.core->epoch();
     waiter->opens_session = waiter->in_session && proposal.id->opens_session();
     waiter->id = proposal.id.value_or(ProposalId());
