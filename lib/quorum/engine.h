@@ -49,6 +49,7 @@
 #include "quorum/log/repair_link.h"
 #include "quorum/recover.h"
 #include "quorum/snapshot_schedule.h"
+#include "quorum/state/apply/apply_call_size.h"
 #include "quorum/state/apply/catch_up.h"
 #include "quorum/state/apply/commit_feed.h"
 #include "quorum/state/apply/read_watch.h"
@@ -119,10 +120,10 @@ class Engine final {
   LevelGate& level_gate() { return level_gate_; }
   Trials& trials() { return calls_.trials(); }
   [[nodiscard]] Tenancy& tenancy() const { return context_.tenancy; }  // any thread
-  // From the apply thread. The state machine's next call takes `call_records`.
-  void NoteWork(int64_t nanos, size_t call_records) {
-    calls_.admission().NoteWork(nanos);
-    feed_.NoteCallSize(call_records);
+  // From the apply thread.
+  void NoteWork(int64_t nanos, const ApplyCallSize& call_size) {
+    calls_.admission().NoteWork(nanos, call_size.has_cost_per_call());
+    feed_.NoteCallSize(call_size.records());
   }
   // Before Start: as SnapshotSchedule::ScaleWithState.
   void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }

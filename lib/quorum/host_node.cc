@@ -699,7 +699,7 @@ void HostNode::BetweenCalls(Offset end, bool is_inside_batch) {
 }
 
 void HostNode::Worked(Instant began, Instant ended) {
-  engine_->NoteWork(ended.nanos() - began.nanos(), applier_.call_records());
+  engine_->NoteWork(ended.nanos() - began.nanos(), applier_.call_size());
   engine_->tenancy().NoteWork(ended, ended - began);
 }
 

@@ -49,6 +49,7 @@ simulator_test(simulator_long_apply_calls TIMEOUT 900 ARGUMENTS --seeds 53..53 -
 simulator_test(simulator_repetition_as_probe TIMEOUT 900 ARGUMENTS --seeds 73..73 --load)
 simulator_test(simulator_first_of_a_batch TIMEOUT 900 ARGUMENTS --seeds 152..152 --load)
 simulator_test(simulator_hasty_at_slower_follower TIMEOUT 900 ARGUMENTS --seeds 103..103 --workloads)
+simulator_test(simulator_gathered_probe TIMEOUT 900 ARGUMENTS --seeds 504..504 --workloads)
 simulator_test(simulator_hasty_on_longer_links TIMEOUT 900 ARGUMENTS --seeds 152..152 --workloads)
 simulator_test(simulator_full TIMEOUT 900 ARGUMENTS --seeds 1..30 --full)
 simulator_test(simulator_full_in_burst TIMEOUT 900 ARGUMENTS --seeds 353..353 --full)

@@ -12,7 +12,9 @@ SharedWindow::State SharedWindow::Read(Instant now) {
     records_.RestartIfIdle(now);
     bytes_.RestartIfIdle(now);
   }
-  const WriteLoad limit{records_.limit() + apply_threads_, bytes_.limit()};
+  // The least share pauses for three times a batch's work. After a whole window, that alone would be an overload.
+  const int64_t records = now < for_all_.until() ? records_.limit() / 2 : records_.limit();
+  const WriteLoad limit{records + apply_threads_, bytes_.limit()};
   return {.room = limit - open_,
           .records_per_turn = limit.records / apply_threads_,
           .is_half_empty = (limit - open_ - open_).is_positive(),

@@ -199,9 +199,10 @@ void Admission::FinishBatches() {
   }
   const int64_t worked_ns = worked_ns_.load(std::memory_order_relaxed) - worked_before_ns_;
   // A wait for a host's threads is no fixed cost. It would raise each group's target, and so all the others' waits.
+  // Nor is the time of a gathered proposal's further records.
   int64_t cost_ns = INT64_MAX;
-  if (const OpenBatch& first = batches_.front();
-      shared != nullptr && first.records.is_minimal && first.end <= applied_) {
+  const bool is_all_fixed = shared == nullptr && has_cost_per_call_.load(std::memory_order_relaxed);
+  if (const OpenBatch& first = batches_.front(); !is_all_fixed && first.records.is_minimal && first.end <= applied_) {
     cost_ns =
         worked_ns / (applied_ - first.end + first.load.records) * first.load.records;  // a call takes later ones too
   }

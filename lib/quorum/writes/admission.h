@@ -34,7 +34,10 @@ class Admission {
   std::vector<ProposalWaiterPtr> TakeBatch();
   void NoteAppended(Instant now, absl::Span<const ProposalWaiterPtr> batch);
   // The apply thread calls it after each call of the state machine.
-  void NoteWork(int64_t nanos) { worked_ns_.fetch_add(std::max<int64_t>(nanos, 1), std::memory_order_relaxed); }
+  void NoteWork(int64_t nanos, bool has_cost_per_call) {
+    has_cost_per_call_.store(has_cost_per_call, std::memory_order_relaxed);
+    worked_ns_.fetch_add(std::max<int64_t>(nanos, 1), std::memory_order_relaxed);
+  }
   // Call it after every few events, with the state machine's position, Lag::awaited and Lag::share.
   void AfterEvents(Offset applied, NodeId awaited, double share);
   // Whether it has held proposals within the last second.
@@ -80,6 +83,7 @@ class Admission {
   bool is_full_ = false;
   Throttle throttle_;
   std::atomic<int64_t> worked_ns_{0};
+  std::atomic<bool> has_cost_per_call_{true};
   int64_t charged_ns_ = 0;
   int64_t worked_before_ns_ = 0;  // when the oldest open batch was taken, if it met an empty window
 

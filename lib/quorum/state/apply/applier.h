@@ -98,7 +98,7 @@ class Applier {
   [[nodiscard]] int64_t append_time_ms() const { return append_time_ms_; }
   // What the state machine shows.
   [[nodiscard]] LogPosition position() const { return is_resuming() ? stored_ : applied_; }
-  [[nodiscard]] size_t call_records() const { return call_size_.records(); }
+  [[nodiscard]] const ApplyCallSize& call_size() const { return call_size_; }
 
  private:
   struct WaitingBatch {

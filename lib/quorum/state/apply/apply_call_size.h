@@ -27,6 +27,8 @@ class ApplyCallSize {
       : call_ns_max_(apply_stall > absl::ZeroDuration() ? absl::ToInt64Nanoseconds(apply_stall / 4) : INT64_MAX) {}
 
   [[nodiscard]] size_t records() const { return records_; }
+  // Whether a call costs more than a further record in it.
+  [[nodiscard]] bool has_cost_per_call() const { return FixedNs() > further_ns_; }
 
   void NoteCall(size_t records, absl::Duration took) {
     const int64_t ns = absl::ToInt64Nanoseconds(took);
@@ -38,15 +40,15 @@ class ApplyCallSize {
     if (records > 1) further_ns_ = std::max<int64_t>(ns - single_ns_, 0) / static_cast<int64_t>(records - 1);
     if (records == 1) {
       single_ns_ = ns;
-      long_calls_left_ = kLongCallsPerSingle;
+      // A lone record's quick call must not put off the measurement that follows a rise of the cost.
+      if (records_ == 1) long_calls_left_ = kLongCallsPerSingle;
     } else if (ns > kCallNs / 2 && --long_calls_left_ <= 0) {
       records_ = 1;
       return;
     }
-    const int64_t fixed_ns = std::max<int64_t>(single_ns_ - further_ns_, 0) + commit_ns_;
     // Only a call with a second record can show that `further_ns_` has fallen.
     const int64_t least_ns = records == 1 ? std::max(kCallNs, 2 * record_ns_) : kCallNs;
-    const int64_t call_ns = std::min(std::max(least_ns, kCostMultiple * fixed_ns), call_ns_max_);
+    const int64_t call_ns = std::min(std::max(least_ns, kCostMultiple * FixedNs()), call_ns_max_);
     records_ = static_cast<size_t>(std::clamp<int64_t>(call_ns / record_ns_, 1, kRecordsMax));
   }
   // A DiskStateMachine's Commit belongs to the cost per call.
@@ -58,6 +60,8 @@ class ApplyCallSize {
   static constexpr int64_t kCallNs = 100'000'000;
   static constexpr int64_t kCostMultiple = 8;
   static constexpr int kLongCallsPerSingle = 16;
+
+  [[nodiscard]] int64_t FixedNs() const { return std::max<int64_t>(single_ns_ - further_ns_, 0) + commit_ns_; }
 
   const int64_t call_ns_max_;
   size_t records_ = kRecordsMax;
