@@ -128,8 +128,8 @@ class StateMachine {
   // first Apply when the log begins with a snapshot, and later when this node fell behind further than the leader's log
   // reaches back. An error halts the node.
   virtual absl::Status LoadSnapshot(SnapshotRecords& records, LogPosition position);
-  // Stands in for QuorumOptions::digest where that is unset, as in sharded state. The same rules apply: a
-  // release that computes it in another way must raise QuorumOptions::host_version.
+  // Stands in for QuorumOptions::digest where that is unset. Without either, replicas compare a hash of their
+  // snapshots. A release that changes what they compare must raise QuorumOptions::host_version.
   virtual absl::StatusOr<std::string> DigestForComparison() { return absl::UnimplementedError("there is no digest"); }
   // Takes a view of the state, and returns the function that computes DigestForComparison's bytes from it, so that a
   // comparison doesn't hold up Apply. Null: DigestForComparison is called instead.

@@ -64,6 +64,7 @@ struct AnyMemberSettings {
   SideFaults::Rules rules;
   std::map<int, ShiftedWall> walls;
   uint32_t sessions_max = 100;
+  bool has_digest = true;
   bool on_disk = false;
   int validations = 0;
   std::string invalid = "bad";
@@ -83,6 +84,7 @@ class AnyMemberCluster : public AnyMemberSettings, public QuorumCluster {
         if (record.empty()) throw std::runtime_error("it is empty");
         return record == invalid ? absl::InternalError("it is no number") : absl::OkStatus();
       };
+      if (!has_digest) return;
       options.digest = [this, id = options.self.id.value()] {
         if (At(id).machine->sum < 0) throw std::runtime_error("it is negative");
         return absl::StrCat(At(id).machine->sum);
@@ -345,6 +347,16 @@ TEST_CASE("A comparison names the member that differs, and those that it lacks",
   const std::vector<HealthProblem> problems = cluster.At(2).node->Describe().problems;
   CHECK(std::ranges::count(problems, std::string("replica_differs"), &HealthProblem::kind) == 1);
   CHECK(cluster.Write(3, "1").ok());
+}
+
+TEST_CASE("Without a digest, the members compare their snapshots", "[quorum]") {
+  AnyMemberCluster cluster;
+  cluster.has_digest = false;
+  cluster.Found();
+  REQUIRE(cluster.Write(3, "5").ok());
+  CHECK(cluster.Compare(2).value().AllAgree());
+  cluster.At(3).machine->sum = 6;
+  CHECK(cluster.Compare(2).value().Differing() == std::vector{NodeId(3)});
 }
 
 TEST_CASE("M-113: SetVoters replaces a dead voter and the leader, and the retired stay out", "[quorum][slow]") {

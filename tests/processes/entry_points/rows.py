@@ -10,7 +10,7 @@ Scenario = Callable[[Service], None]
 NO_STATE_MACHINE = "a Node runs no state machine of the application"
 NO_CLIENT = {"host": "a host serves no remote clients",
              "node": "a Node's clients are Kafka's (tests/processes/kafka_clients)"}
-NO_DIGEST = {"cluster": "sharded state has no digest", "node": NO_STATE_MACHINE}
+NO_DIGEST = {"cluster": "this test's sharded state has no digest of its own", "node": NO_STATE_MACHINE}
 NO_DECLARATION = dict.fromkeys(("member", "host", "node"), "only a ClusterMember declares topics, or is a worker")
 
 

@@ -1,10 +1,13 @@
 #include "quorum/admin/comparison/digest_taker.h"
 
 #include <exception>
+#include <memory>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "base/caught.h"
+#include "base/crc64.h"
+#include "base/little_endian.h"
 #include "quorate/status.h"
 #include "quorum/state/apply/local_call.h"
 
@@ -12,6 +15,19 @@ namespace quorate::quorum {
 namespace {
 
 constexpr size_t kDigestBytesMax = 1024;
+
+// Members of different releases compare it, so it is part of the format.
+absl::StatusOr<std::string> HashSnapshot(SnapshotSource& source, const std::atomic<bool>& abandoned) {
+  uint64_t crc = 1;  // 0 would hide leading empty records
+  for (std::string length; !abandoned; length.clear()) {
+    const absl::StatusOr<std::optional<std::string>> record = source.Next();
+    if (!record.ok()) return record.status();
+    if (!record->has_value()) return absl::StrCat(absl::Hex(crc, absl::kZeroPad16));
+    AppendLittleEndian(static_cast<uint64_t>((*record)->size()), &length);
+    crc = ExtendCrc64(ExtendCrc64(crc, length), **record);
+  }
+  return absl::CancelledError("the host has left");
+}
 
 }  // namespace
 
@@ -49,8 +65,15 @@ absl::StatusOr<std::string> DigestTaker::AskApplication(DeferredAnswer* deferred
   if (parts_.option) return parts_.option();
   absl::StatusOr<DeferredAnswer> captured = parts_.machine->CaptureDigestForComparison();
   if (!captured.ok()) return captured.status();
-  if (!*captured) return parts_.machine->DigestForComparison();
   *deferred = *std::move(captured);
+  if (*deferred) return std::string();
+  absl::StatusOr<std::string> own = parts_.machine->DigestForComparison();
+  // A database's snapshot is optional, and may end with any migration.
+  if (!absl::IsUnimplemented(own.status()) || parts_.database != nullptr) return own;
+  absl::StatusOr<std::unique_ptr<SnapshotSource>> source = parts_.machine->CaptureSnapshot();
+  if (!source.ok()) return source.status();
+  if (*source == nullptr) return own;
+  *deferred = [source = *std::move(source), abandoned = parts_.abandoned] { return HashSnapshot(*source, *abandoned); };
   return std::string();
 }
 
@@ -70,7 +93,7 @@ absl::StatusOr<std::string> DigestTaker::Checked(absl::StatusOr<std::string> dig
   if (!parts_.option && absl::IsUnimplemented(digest.status())) {
     return MakeError(
         Reason::kInvalidArgument, Outcome::kNotApplied,
-        absl::StrCat("comparing replicas needs the option digest or DigestForComparison: ", digest.status().message()));
+        absl::StrCat("comparing replicas needs CaptureSnapshot or DigestForComparison: ", digest.status().message()));
   }
   if (digest.ok() && digest->size() > kDigestBytesMax)
     digest = absl::OutOfRangeError(absl::StrCat("it has ", digest->size(), " bytes, the limit is ", kDigestBytesMax));
