@@ -12,11 +12,11 @@ EDITS_TEXT = rf"{FIELD}( \+?= |\.(append|assign|insert|replace|erase)\()|&[\w.>(
 
 faults = []
 for source in sorted({*ROOT.glob("lib/**/*.cc"), *ROOT.glob("lib/**/*.h")}):
+    if source == TABLE:  # it words the remedies, and fills in their arguments
+        continue
     text = source.read_text()
     if re.search("HealthProblem|MakeProblem", text) and re.search(EDITS_TEXT, text):
         faults.append(f"{source} edits a problem's text: word it where it is found, or call QuoteProblem")
-    if source == TABLE:
-        continue
     for argument in re.findall(r"MakeProblem\(\s*(?:[^,]*owner[^,]*,)?([^,]+),", text):
         named = re.findall(r'"([\w/]+)"', argument)
         for constant in re.findall(r"\bk[A-Z]\w+", argument):
