@@ -1,13 +1,15 @@
-// Tests the transfers and their feed on three real instances in this process, of which one dies meanwhile.
+// Tests the transfers and their feed: in the simulator, and on three real instances in this process, of which one dies.
 #include "accounts.h"
 
 #include <cstdlib>
 #include <iostream>
 #include <map>
+#include <memory>
 #include <string>
 
 #include "absl/time/clock.h"
 #include "quorate/consumer.h"
+#include "quorate/partition_simulator.h"
 #include "quorate/test_cluster.h"
 
 // Stands in for your test framework.
@@ -23,6 +25,27 @@ void Require(bool holds, const char* condition, int line) {
   std::cerr << __FILE__ << ':' << line << ": failed: " << condition << '\n';
   std::_Exit(1);
 }
+
+class Transfers : public quorate::PartitionWorkload {
+ public:
+  quorate::PartitionWrite Next(quorate::Random* random) override {
+    const std::string account = absl::StrCat(random->Below(kAccounts));
+    if (random->Below(4) != 0) return {"accounts", account, absl::StrCat(account, " 30 ", random->Below(kAccounts))};
+    paid_in_ += 100;
+    return {"accounts", account, account + " 100"};
+  }
+
+  absl::Status Check(quorate::SimulatedPartitions& partitions) override {
+    const auto sums = partitions.QueryAllPartitions("accounts", "");
+    if (!sums.ok()) return sums.status();
+    int64_t sum = 0;
+    for (const std::string& part : *sums) sum += std::stoll(part);
+    return sum == paid_in_ ? absl::OkStatus() : absl::InternalError("the accounts don't add up");
+  }
+
+ private:
+  int64_t paid_in_ = 0;
+};
 
 absl::Status Write(quorate::ClusterMember& member, const std::string& order) {
   return member.Write("accounts", order.substr(0, order.find(' ')), order, {.timeout = absl::Minutes(1)}).status();
@@ -52,6 +75,11 @@ std::map<std::string, int64_t> FollowChanges(quorate::ClusterMember& member, int
 }  // namespace
 
 int main() {
+  const absl::Status simulated =
+      quorate::SimulatePartitions({.topics = AccountTopics()}, [] { return std::make_unique<Transfers>(); });
+  if (!simulated.ok()) std::cerr << simulated.message() << '\n';
+  REQUIRE(simulated.ok());
+
   const auto cluster = quorate::TestCluster::Create({.nodes = 3, .topics = AccountTopics()});
   if (!cluster.ok()) std::cerr << cluster.status().message() << '\n';
   REQUIRE(cluster.ok());

@@ -50,7 +50,8 @@ quorate_room(node
 # test_cluster: a library of its own, so that the linker leaves it out of programs that don't use TestCluster.
 quorate_room(test_cluster
   SOURCES test_cluster/cluster_faults.cc test_cluster/leader_mover.cc test_cluster/test_cluster.cc
-          test_cluster/test_properties.cc test_cluster/test_security.cc
+          test_cluster/test_properties.cc test_cluster/test_security.cc test_cluster/partition_simulator.cc
+          test_cluster/simulated_partition.cc test_cluster/simulated_replica.cc
   DEPENDS quorate::node)
 quorate_optimize_lightly(quorate_test_cluster)
 # Applications get TestCluster by linking quorate::node.
