@@ -102,7 +102,7 @@ class PartitionRun final : public SimulatedPartitions {
 
   absl::Status Found() {
     for (const DeclaredTopic& topic : options_.topics) {
-      const TopicId id(Uuid(random_.Next(), random_.Next()));
+      const TopicId id(Uuid(1, random_.Next()));
       for (int32_t index = 0; topic.state_machines && index < topic.partitions; ++index) {
         all_.push_back(&topics_[topic.name].emplace_back(topic, PartitionId{id, index},
                                                          absl::StrCat(directory_, "/", all_.size()), &random_));

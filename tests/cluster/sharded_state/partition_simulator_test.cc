@@ -25,9 +25,9 @@ using matchers::Contains;
 enum class Bug : uint8_t { kNone, kShared, kForgetful, kUndeclared, kRefusing, kEndless, kThrowing, kOrderAcrossKeys };
 
 // A write "KEY" counts, and sends "KEY" and "KEY'" to the topic "copies" and to a feed. A timer sends once more.
-class Counter : public StateMachine {
+class SendingCounter : public StateMachine {
  public:
-  Counter(Bug bug, int* shared) : bug_(bug), shared_(shared) {}
+  SendingCounter(Bug bug, int* shared) : bug_(bug), shared_(shared) {}
 
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     for (const CommittedRecord& record : records) record.sender.empty() ? Write(record) : Receive(record);
@@ -118,7 +118,7 @@ PartitionSimulationOptions OptionsWith(const ReplicaFactory& factory) {
 
 PartitionSimulationOptions OptionsWith(Bug bug) {
   return OptionsWith([bug, shared = std::make_shared<int>()](const ReplicaInfo& /*replica*/) {
-    return std::make_unique<Counter>(bug, shared.get());
+    return std::make_unique<SendingCounter>(bug, shared.get());
   });
 }
 

@@ -286,7 +286,9 @@ def restore_on_a_new_disk(service: Service) -> None:
     operator = Operator(service)
     restore = ["backup", "restore", operator.back_up()[0], "--to", service.data(4)]
     operator.run(*restore)
-    require("with --group" in service.launch(4).text, "a host ignores a restore")
+    service.own_settings[4] = {"members": service.members(*IDS, 4)}
+    refusal = service.launch(4).text
+    require("with --group" in refusal, f"a host ignores a restore: {refusal}")
     service.kill(4)
     shutil.rmtree(service.data(4))
     service.start(4)
