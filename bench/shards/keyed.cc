@@ -5,11 +5,11 @@
 #include <ctime>
 #include <filesystem>
 #include <iostream>
+#include <latch>
 #include <memory>
 #include <stdexcept>
 #include <string>
 #include <vector>
-#include <latch>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
