@@ -44,7 +44,10 @@ void Lag::AfterEvents(const CatchUp& catch_up) {
     awaited_ = kNoNode;
   }
   if (core.role() != ReplicaRole::kLeader) return SendNoteIfDue(catch_up);
-  if (milestones_.empty()) milestones_ = {{feed_.reached(), Instant()}};
+  if (milestones_.empty()) {
+    milestones_ = {{feed_.reached(), Instant()}};
+    leads_since_ = context_.Now();
+  }
   for (const NodeId voter : std::exchange(to_ask_, {})) link_.Ask(voter, SideTopic::kLag, "");
   if (feed_.reached() <= milestones_.back().end) return;
   const Instant now = context_.Now();
@@ -214,8 +217,10 @@ void Lag::WatchFollowers(Instant now) {
   for (const raft::ReplicaProgress& replica : replicas) {
     const bool votes = std::ranges::any_of(voters, [&](const Voter& voter) { return voter.key.Matches(replica.key); });
     const Note* const note = replica.busy ? NoteOf(replica.key) : nullptr;
-    // A voter that is down isn't busy, but its log ends.
-    const absl::Duration lag = note != nullptr ? LagBy(now, *note) : LagAt(now, replica.durable_end);
+    // A voter that is down isn't busy, but its log ends. A new leader doesn't know how old an earlier gap is, and on a
+    // host it would throttle all groups for it.
+    const absl::Duration lag =
+        std::min(note != nullptr ? LagBy(now, *note) : LagAt(now, replica.durable_end), now - leads_since_);
     if (votes && lag <= kCaughtUpLag) ++within_a_second;
     has_working_voter |= votes && note != nullptr && !note->is_starting && now - note->at <= kLagNoteLife;
     if (votes && lag <= lag_max) {

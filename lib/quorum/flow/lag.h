@@ -104,6 +104,7 @@ class Lag {
 
   // Of this epoch.
   Epoch epoch_;
+  Instant leads_since_;
   std::vector<Milestone> milestones_;  // when the leader reached each end; the first one is too old to matter
   std::map<ReplicaKey, Note> received_;
   std::map<NodeId, Instant> newcomers_;  // until then; also the voters that aren't ready

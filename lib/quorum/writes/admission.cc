@@ -12,7 +12,7 @@ namespace quorate::quorum {
 namespace {
 
 constexpr char kOverloadedProblem[] = "overloaded";
-// An overload is reported after this time, and outlasts its last refusal by as much.
+// An overload is reported after this time, and outlasts its last sign by half as much.
 constexpr absl::Duration kOverloadDelay = absl::Seconds(1);
 
 WriteLoad LoadOf(const ProposalWaiter& waiter) {
@@ -255,12 +255,7 @@ Instant Admission::LastChance() const {
 void Admission::WatchHeld(Instant now) {
   if (retry_at_ <= now) retry_at_ = Instant::Infinite();
   // A caller that limits its open calls may never be refused.
-  if (proposals_.has_held() && now >= HoldEnd(kOverloadDelay)) {
-    // Unlike a refusal, this sign lasts by itself, and does so even while the queue drains.
-    const Instant earlier_end = has_problem() ? problem_ends_at_ : now;
-    ReportOverload(now);
-    problem_ends_at_ = std::max(earlier_end, now + kOverloadDelay / 2);
-  }
+  if (proposals_.has_held() && now >= HoldEnd(kOverloadDelay)) ReportOverload(now);
   for (refusals_left_ = kEndsPerTurn; refusals_left_ > 0 && proposals_.has_held();) {
     const bool is_late = now >= LastChance();
     if (!is_late && now < HoldEnd(kHoldMax)) break;
@@ -285,7 +280,7 @@ void Admission::Refuse(const ProposalWaiter& waiter) {
 
 void Admission::ReportOverload(Instant now) {
   if (SharedWindow* const shared = context_.tenancy.shared_window()) shared->NoteOverload();
-  const bool was_reported = !std::exchange(problem_ends_at_, now + kOverloadDelay).is_infinite();
+  const bool was_reported = !std::exchange(problem_ends_at_, now + kOverloadDelay / 2).is_infinite();
   if (std::exchange(reported_awaited_, awaited_) == awaited_ && was_reported) return;
   context_.problems.Raise(
       MakeProblem(kOverloadedProblem, "proposals arrive faster than this leader finishes them" + DescribeAwaited()));
