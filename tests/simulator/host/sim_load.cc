@@ -30,7 +30,8 @@ void ProposeAtLeader(World& world, int host, int group, Proposal proposal, Insta
                      const std::function<void(const absl::StatusOr<Proposed>&)>& done) {
   QuorumNode* const node = world.NodeOf(host, group);
   proposal.timeout = deadline - world.scheduler.now();
-  if (node == nullptr || proposal.timeout <= absl::ZeroDuration()) return done(absl::UnavailableError("no leader"));
+  if (node == nullptr || proposal.timeout <= absl::ZeroDuration())
+    return done(MakeError(Reason::kNoLeader, Outcome::kNotApplied, "no leader has taken it"));
   node->Propose(proposal, [&world, host, group, proposal, deadline, done](const absl::StatusOr<Proposed>& result) {
     const StatusDetail detail = DetailOf(result.status()).value_or(StatusDetail());
     if (detail.reason == Reason::kNotLeader && detail.leader.has_value())
