@@ -181,6 +181,19 @@ PartitionTable::LookupResult PartitionTable::Find(const TopicId& topic, int32_t 
   return FindIn(TopicOf(*info), index);
 }
 
+std::optional<int32_t> PartitionTable::LeaderEpochIfUnused(absl::string_view topic, int32_t index) {
+  const MutexLock lock(mutex_);
+  const std::optional<TopicInfo> found = closed_ ? std::nullopt : image_->FindTopic(topic);
+  if (!found.has_value() || image_->KindOf(found->id) != TopicKind::kRecords) return std::nullopt;
+  const PartitionId id{found->id, index};
+  const std::optional<PartitionInfo> info = image_->FindPartition(id.topic, index);
+  if (!info.has_value() || info->leader != context_->options.self || PartitionOf(id) != nullptr) return std::nullopt;
+  if (!MayBeDormant(info->recovery) || MustWaitToLead(*info) || MustWaitForStrays(id, topic)) return std::nullopt;
+  const journal::PartitionKey key{id.topic.value(), index};
+  if (context_->journal->Has(key) || context_->journal->IsOffline(key)) return std::nullopt;
+  return info->leader_epoch;
+}
+
 PartitionTable::LookupResult PartitionTable::FindIn(const std::shared_ptr<Topic>& topic, int32_t index) {
   const bool is_open = index >= 0 && static_cast<size_t>(index) < topic->partitions.size() &&
                        topic->partitions[static_cast<size_t>(index)] != nullptr;

@@ -121,6 +121,8 @@ class PartitionTable final : public DormantIsrSource, public std::enable_shared_
   };
   LookupResult Find(absl::string_view topic, int32_t index);
   LookupResult Find(const TopicId& topic, int32_t index);
+  // The leader epoch of a dormant partition that this broker leads, and that has no log. Unlike Find, it opens nothing.
+  std::optional<int32_t> LeaderEpochIfUnused(absl::string_view topic, int32_t index);
 
   [[nodiscard]] MetadataImagePtr image() const;
   // All Partitions that exist now.

@@ -313,6 +313,20 @@ bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlo
   }
 }
 
+// A monitor asks for the offsets of all partitions, and would keep each one open. Returns whether `slot` is filled.
+bool FillIfUnused(PartitionTable& table, absl::string_view topic,
+                  const wire::ListOffsetsRequest::ListOffsetsPartition& requested, OffsetSlot* slot) {
+  const std::optional<int32_t> epoch = table.LeaderEpochIfUnused(topic, requested.partition_index);
+  if (!epoch.has_value() || (requested.current_leader_epoch >= 0 && requested.current_leader_epoch != *epoch))
+    return false;
+  const int64_t time = requested.timestamp;
+  if (time == wire::kLatestTimestamp || time == wire::kEarliestTimestamp || time == kEarliestLocal) {
+    slot->offset = 0;
+    slot->leader_epoch = *epoch;
+  }
+  return true;
+}
+
 // If a request names a partition more than once, the response has a single error for that partition (K-B6). This map
 // holds the repeated partitions. A partition's value is true once its error has been added to the response.
 using Twice = std::map<std::pair<std::string, int32_t>, bool>;
@@ -350,6 +364,9 @@ void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
       if (named_twice != twice.end() && std::exchange(named_twice->second, true)) continue;
       OffsetSlot* slot = &out.partitions.emplace_back();
       slot->partition_index = requested.partition_index;
+      const bool is_valid = named_twice == twice.end() && IsKnown(requested.timestamp, version);
+      // A leader's request is meant to wake the partition.
+      if (is_valid && request.replica_id < 0 && FillIfUnused(table, topic.name, requested, slot)) continue;
       const PartitionTable::LookupResult found = table.Find(absl::string_view(topic.name), requested.partition_index);
       slot->error_code = ErrorOf(found);
       if (named_twice != twice.end()) slot->error_code = wire::kInvalidRequest;

@@ -127,6 +127,21 @@ TEST_CASE("K-R6: a restarted broker doesn't lead a dormant partition until its m
   CHECK(leader.Write() == wire::kNotLeaderOrFollower);
 }
 
+TEST_CASE("An unused partition tells its offsets without a log, and tells the same once it is open") {
+  const int64_t timestamp = GENERATE(-1, -2, -3, -4, -5, 0, 1000);
+  OneBroker one;
+  one.CreateTopic("orders");
+  const auto unused = one.OffsetNow("orders", timestamp);
+  CHECK(one.machine.journal->Partitions().empty());
+  REQUIRE(one.ReadNow("orders", 0).error_code == wire::kNone);
+  REQUIRE(one.machine.journal->Partitions().size() == 1);
+  const auto open = one.OffsetNow("orders", timestamp);
+  CHECK(unused.error_code == open.error_code);
+  CHECK(unused.offset == open.offset);
+  CHECK(unused.timestamp == open.timestamp);
+  CHECK(unused.leader_epoch == open.leader_epoch);
+}
+
 TEST_CASE("The followers of a new topic get no log") {
   OneBroker one;
   one.CreateTopic("orders", 3, {NodeId(2), NodeId(1)});
