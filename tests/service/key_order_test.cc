@@ -32,10 +32,14 @@ struct NumberServer final : RpcClient {
   void Call(const Endpoint& /*to*/, absl::string_view /*method*/, std::string payload, absl::Duration timeout,
             RpcReply done) override {
     const KeyRequest request = service::DecodeKeyRequest(payload).value();
-    if (request.kind == KeyRequest::Kind::kRoutes) return std::move(done)(service::EncodeKeyRoutes(routes));
+    const Instant now = executor->clock()->Now();
+    if (request.kind == KeyRequest::Kind::kRoutes) {
+      executor->PostAt(now + routes_delay,
+                       [this, done = std::move(done)]() mutable { std::move(done)(service::EncodeKeyRoutes(routes)); });
+      return;
+    }
     if (request.kind == KeyRequest::Kind::kLeader) return std::move(done)(service::EncodeLeader({NodeId(1), Epoch(1)}));
     if (Happens()) return std::move(done)(MakeError(Reason::kOverloaded, Outcome::kNotApplied, "busy"));
-    const Instant now = executor->clock()->Now();
     if (Happens()) {
       // The request arrives long after its connection has broken.
       executor->PostAt(now + absl::Milliseconds(random() % 2000), [this, request] { Serve(request).IgnoreError(); });
@@ -78,6 +82,7 @@ struct NumberServer final : RpcClient {
   std::mt19937_64 random;
   uint64_t faults_percent = 0;
   absl::Duration round_trip = absl::Milliseconds(2);
+  absl::Duration routes_delay;
   service::KeyRoutes routes{
       .topic_id = Uuid(1, 1), .hosts = {{NodeId(1), {"", "server", 1}}}, .replicas = {{NodeId(1)}}};
   quorum::SessionTable sessions;
@@ -193,6 +198,20 @@ TEST_CASE_METHOD(Pipeline, "One key's calls keep their order when the topic is c
   CHECK(failed == 0);
   CHECK(server->overtaken == 0);
   CHECK(CountWrongAnswers() == 0);
+}
+
+TEST_CASE_METHOD(Pipeline, "A write outlives its topic if the new routes overtake its refusal", "[key_order]") {
+  Write("key");
+  Finish();
+  server->round_trip = absl::Milliseconds(20);
+  server->routes_delay = absl::Milliseconds(GENERATE(range(0, 100, 3)));
+  server->routes.topic_id = Uuid(2, 2);
+  for (int i = 0; i < 50; ++i) {
+    Write(absl::StrCat("key", i));
+    executor.RunFor(absl::Milliseconds(3));
+  }
+  Finish();
+  CHECK(failed == 0);
 }
 
 TEST_CASE_METHOD(Pipeline, "One key's writes share proposals, and hold up no other key", "[key_order]") {

@@ -345,6 +345,8 @@ void KeyRouterImpl::Send(uint64_t number) {
   Partition& partition = *call.partition;
   const bool is_query = call.given.is_query;
   if (call.turn == partition.turn) return;
+  // A refusal that is on its way lets a write go on to the topic's successor.
+  if (partition.is_gone && !is_query && call.doubts > 0 && call.doubts == call.unanswered) return;
   if (partition.is_gone) return is_query ? Reroute(number) : Finish(number, TopicWasReplaced());
   if (is_query && call.turn != 0) return;  // WatchQuery decides
   const Instant now = Now();
@@ -364,6 +366,7 @@ void KeyRouterImpl::Send(uint64_t number) {
   }
   call.repeat_at.reset();
   call.turn = partition.turn;
+  ++call.unanswered;
   ++call.doubts;
   ++sent_;
   if (++call.attempts > 1) ++retries_;
@@ -411,6 +414,7 @@ void KeyRouterImpl::OnResponse(uint64_t number, int attempt, const Response& res
   if (result.ok() && call.given.is_query && result->results.size() != 1) {
     result = MakeError(Reason::kCorruption, Outcome::kUnknown, "the server sent the wrong number of results");
   }
+  --call.unanswered;
   if (!response.ok() && OutcomeOf(response.status()) == Outcome::kNotApplied) --call.doubts;
   const bool is_latest = attempt == call.attempts && call.turn == partition.turn;
   if (is_latest && ReasonOf(result.status()) != Reason::kDeadlineExceeded) {
@@ -426,6 +430,7 @@ void KeyRouterImpl::OnResponse(uint64_t number, int attempt, const Response& res
   // An earlier attempt's success counts too, because the session keeps the later attempts from applying.
   if (result.ok()) return Finish(number, std::move(result));
   if (is_latest) return OnFailure(number, result.status());
+  if (!call.given.is_query && partition.is_gone) return Send(number);
   if (!call.given.is_query || attempt != call.attempts) return;
   if (!quorum::MayPass(result.status(), /*repeatable=*/true)) return Finish(number, std::move(result));
   call.turn = 0;

@@ -93,6 +93,7 @@ struct OpenCall {
   std::optional<quorum::SessionProposal> proposal = {};  // if it is set, `given` has only the timeout
   uint64_t turn = 0;                                     // of the attempt that is under way; 0 between attempts
   int attempts = 0;
+  int unanswered = 0;
   int doubts = 0;  // the attempts that may take effect
   quorum::RefusalBackoff backoff = {};
   std::optional<Instant> repeat_at = {};  // after a refusal by an overloaded leader
