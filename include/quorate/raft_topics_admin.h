@@ -118,7 +118,7 @@ struct TopicRestoreOptions {
 
 // Creates `topic` with the backup's state, in any cluster whose instances declare that name. A partition takes no write
 // before it has its state. Repeat a call that was interrupted; any other existing topic is refused.
-// The backup's companions are restored too, under their own names.
+// The backup's companions are restored too, under their own names. A topic that sends keeps its own name too.
 absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
                                              const TopicRestoreOptions& options = {});
 

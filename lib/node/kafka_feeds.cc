@@ -35,6 +35,7 @@ class KafkaFeed final : public raft_topics::Feed {
     after_ = after;
     messages_ = std::move(messages);
     done_ = std::move(done);
+    if (absl::Status gone = CheckTopic(); !gone.ok()) return OnLane(&KafkaFeed::Fail)(gone);
     if (producer_ == nullptr) {
       auto made = client::NewProducer(node_, {.delivery_timeout = kFeedRequestTimeout,
                                               .transactional_id = stream_.name,
@@ -56,6 +57,14 @@ class KafkaFeed final : public raft_topics::Feed {
     };
   }
 
+  // The producer finds a topic by its name, in the same metadata. A namesake gets its messages from another stream, and
+  // would have them twice.
+  [[nodiscard]] absl::Status CheckTopic() const {
+    const std::optional<client::NodeView> view = node_->View();
+    if (view.has_value() && view->image->FindTopic(stream_.topic_id).has_value()) return absl::OkStatus();
+    return absl::NotFoundError("the topic doesn't exist");
+  }
+
   void OnBegun(const absl::Status& begun) {
     if (!begun.ok()) return Fail(begun);
     if (position_.has_value()) return Write();
@@ -74,23 +83,36 @@ class KafkaFeed final : public raft_topics::Feed {
   // The position is below `after_` if the stream has a new name, or has passed over a dead letter.
   void Write() {
     if (*position_ > after_) return producer_->CommitTransaction({}, OnLane(&KafkaFeed::OnCommitted));
-    const auto on_failure = OnLane(&KafkaFeed::Fail);
+    const auto on_stored = OnLane(&KafkaFeed::OnStored);
+    unstored_ = messages_.size();
+    failure_ = absl::OkStatus();
+    position_ = after_;
     for (const quorum::MessagePtr& message : messages_) {
       const std::string epoch = absl::StrCat(message->epoch.value());
       const std::string offset = absl::StrCat(message->offset.value());
-      producer_->Send(
-          {.topic = stream_.topic,
-           .key = message->key,
-           .value = message->data,
-           .headers = {{"quorate.sender", stream_.sender}, {"quorate.epoch", epoch}, {"quorate.offset", offset}}},
-          [on_failure](const absl::StatusOr<RecordPosition>& stored) {
-            if (!stored.ok()) on_failure(stored.status());
-          });
+      const std::string number = absl::StrCat(++*position_);
+      producer_->Send({.topic = stream_.topic,
+                       .key = message->key,
+                       .value = message->data,
+                       .headers = {{"quorate.sender", stream_.sender},
+                                   {"quorate.epoch", epoch},
+                                   {"quorate.offset", offset},
+                                   {"quorate.number", number}}},
+                      on_stored);
     }
-    position_ = after_ + messages_.size();
+  }
+
+  // A transaction that was left open would hold up the consumers until it expires.
+  void OnStored(const absl::StatusOr<RecordPosition>& stored) {
+    failure_.Update(stored.status());
+    if (--unstored_ > 0) return;
+    failure_.Update(CheckTopic());
+    if (!failure_.ok()) return producer_->AbortTransaction(OnLane(&KafkaFeed::OnAborted));
     producer_->CommitTransaction({stream_.name, {{{stream_.topic, 0}, Offset(static_cast<int64_t>(*position_))}}},
                                  OnLane(&KafkaFeed::OnCommitted));
   }
+
+  void OnAborted(const absl::Status& /*aborted*/) { Fail(failure_); }
 
   void OnCommitted(const absl::Status& committed) {
     committed.ok() ? End(quorum::Receipt{{{*position_}}}) : Fail(committed);
@@ -117,6 +139,8 @@ class KafkaFeed final : public raft_topics::Feed {
   std::optional<uint64_t> position_;  // once the open transaction has committed
   uint64_t after_ = 0;
   std::vector<quorum::MessagePtr> messages_;
+  size_t unstored_ = 0;   // of those
+  absl::Status failure_;  // the first of those
   Done done_;
 };
 

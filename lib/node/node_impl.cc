@@ -172,7 +172,7 @@ absl::Status NodeImpl::StartParts() {
   instance.port.feeds = layer_ == nullptr ? nullptr : layer_->MakeFeeds();
   instance.port.run_callback = [this](absl::FunctionRef<void()> run) { hub_.CallHost("a call by key", run); };
   if (absl::Status opened = OpenInstancePort(options_, dependencies_, std::move(instance)); !opened.ok()) return opened;
-  if (raft_ != nullptr) desk_ = std::make_shared<raft_topics::ReplicaDesk>(raft_, this, dependencies_);
+  if (raft_ != nullptr) desk_ = std::make_shared<raft_topics::ReplicaDesk>(raft_, this, requests_.get(), dependencies_);
   if (options_.is_broker) MakeBroker();
   if (absl::Status served = Serve(); !served.ok()) return served;
   {

@@ -7,6 +7,7 @@
 #include "base/send_scope.h"
 #include "cluster/requests/requests.h"
 #include "cluster/sharded_state/controller_calls.h"
+#include "cluster/sharded_state/message_calls.h"
 #include "quorum/state/refusals.h"
 
 namespace quorate::raft_topics {
@@ -102,8 +103,9 @@ bool Courier::Look(const PartitionId& id, bool reports) {
   WatchPause(id, sender, summary.pause);
   const MetadataImagePtr image = parts_.requests->Image();
   for (const OutboxTarget& target : summary.targets) {
-    if ((summary.pause.has_value() && target.id != Uuid() && !target.is_kafka) || !IsBound(id, sender, target, *image))
-      continue;
+    const bool is_paused = summary.pause.has_value() && target.id != Uuid() && !target.is_kafka;
+    if (is_paused) NoteTrouble(sender, {target.topic, kWholeTopic}, "a backup has paused the messages");
+    if (is_paused || !IsBound(id, sender, target, *image)) continue;
     for (const OutboxTarget::Stream& queued : target.streams) {
       Stream& stream = sender.streams[{target.id, queued.partition}];
       stream.topic = target.topic;
@@ -155,7 +157,6 @@ bool Courier::IsBound(const PartitionId& id, Sender& sender, const OutboxTarget&
   return false;
 }
 
-// With old metadata, a leader would go back to a deleted namesake, and then number the living one's streams anew.
 void Courier::Bind(const PartitionId& id, Sender& sender, const OutboxTarget& target) {
   sender.is_logging = true;
   auto bind = [this, id, replica = sender.replica, epoch = sender.epoch, name = target.topic,
@@ -163,16 +164,14 @@ void Courier::Bind(const PartitionId& id, Sender& sender, const OutboxTarget& ta
     Sender* const same = FindSender(id, replica, epoch);
     if (same == nullptr) return;
     same->is_logging = false;
-    const std::optional<TopicInfo> topic = image == nullptr ? std::nullopt : image->FindTopic(name);
-    if (!topic.has_value() || topic->id.value() == previous) return;
-    const TopicKind kind = image->KindOf(topic->id);
-    if (kind != TopicKind::kRaft && kind != TopicKind::kRecords) return;
-    // A feed of the former topic may have a call open, and its receiver then ends with it.
-    std::erase_if(receivers_, [&](const auto& each) { return each.first == ReceiverId(previous, 0, id); });
+    const std::optional<quorum::Binding> binding =
+        image == nullptr ? std::nullopt : NewBinding(*image, id, name, previous);
+    // A feed of the former topic must first end its transaction, which would hold up the new one's consumers.
+    const auto feed = receivers_.find({previous, 0, id});
+    if (!binding.has_value() || (feed != receivers_.end() && feed->second.is_busy)) return;
+    if (feed != receivers_.end()) receivers_.erase(feed);
     std::erase_if(same->streams, [&](const auto& stream) { return stream.first.first == previous; });
-    Log(id, *same,
-        quorum::Binding{name, previous, topic->id.value(), kind == TopicKind::kRaft ? topic->partition_count : 0,
-                        image->TopicConfigs(topic->id).contains(kRaftRestoreKey), id.topic.value()});
+    Log(id, *same, *binding);
   };
   parts_.requests->FreshImage(CallAsNode(*parts_.clock), [lane = lane_, bind = std::move(bind)](
                                                              const absl::StatusOr<requests::FreshImage>& fresh) {
@@ -339,10 +338,10 @@ void Courier::DeliverToKafka(const ReceiverId& id, const Run& run, Feed::Done do
   if (stream.feed == nullptr) {
     const std::optional<QuorumDescription> group = run.replica->Describe();
     if (!group.has_value()) return std::move(done)(absl::UnavailableError("the replica closes"));
-    stream.feed =
-        parts_.feeds->Open({absl::StrCat(kFeedPrefix, group->history.ToString(), ".", std::get<0>(id).ToString()),
-                            stream.topic, absl::StrCat(run.replica->info().topic, "-", run.sender.partition)},
-                           lane_);
+    stream.feed = parts_.feeds->Open(
+        {absl::StrCat(kFeedPrefix, group->history.ToString(), ".", std::get<0>(id).ToString()), stream.topic,
+         TopicId(std::get<0>(id)), absl::StrCat(run.replica->info().topic, "-", run.sender.partition)},
+        lane_);
   }
   stream.feed->Append(run.slice.from.count, run.slice.messages, std::move(done));
 }

@@ -37,6 +37,7 @@ class Feeds {
   struct Stream {
     std::string name = {};    // the same for all leaders that continue it
     std::string topic = {};   // Kafka's
+    TopicId topic_id = {};    // a namesake gets nothing
     std::string sender = {};  // "accounts-3"
   };
 

@@ -1,11 +1,13 @@
 #include "cluster/sharded_state/message_calls.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
+#include "cluster/sharded_state/controller_calls.h"
 #include "metadata/deleted_topics_section.h"
 #include "quorate/text.h"
 #include "quorum/state/refusals.h"
@@ -59,7 +61,60 @@ void RepeatLetter(const ReplicaPtr& replica, const quorum::DeadLetter& letter, M
   ProposeMessageRecord(replica, std::move(proposal), std::move(repeated));
 }
 
+std::vector<quorum::MessageRecord> NewBindings(const MetadataImage& image, const PartitionId& sender,
+                                               const std::map<std::string, Uuid>& bound) {
+  std::vector<quorum::MessageRecord> bindings;
+  for (const auto& [name, id] : bound) {
+    if (std::optional<quorum::Binding> binding = NewBinding(image, sender, name, id)) bindings.emplace_back(*binding);
+  }
+  return bindings;
+}
+
+// `done` gets the first failure, or the last record's count.
+void ProposeInTurn(const ReplicaPtr& replica, std::vector<quorum::MessageRecord> records, MessageActionDone done) {
+  Proposal first = quorum::ProposalOfMessageRecord(records.front());
+  records.erase(records.begin());
+  ProposeMessageRecord(
+      replica, std::move(first),
+      [replica, records = std::move(records), done = std::move(done)](absl::StatusOr<int64_t> count) mutable {
+        if (!count.ok() || records.empty()) return std::move(done)(std::move(count));
+        ProposeInTurn(replica, std::move(records), std::move(done));
+      });
+}
+
+// An idle sender may still be bound to a deleted namesake of its receiver. A restore would take that one's numbers for
+// those of the receiver in the backup.
+void BindAndPause(const ReplicaPtr& replica, requests::Requests& requests, Clock& clock, uint64_t token,
+                  MessageActionDone done) {
+  const PartitionId id = replica->info().id;
+  const quorum::DeliveryPause pause{quorum::DeliveryPause::Step::kBegin, token, id.topic.value()};
+  const std::map<std::string, Uuid> bound = replica->messages().BoundRaftTopics();
+  if (NewBindings(*requests.Image(), id, bound).empty()) return ProposeInTurn(replica, {pause}, std::move(done));
+  requests.FreshImage(CallAsNode(clock), [replica, id, pause, bound, done = std::move(done)](
+                                             const absl::StatusOr<requests::FreshImage>& fresh) mutable {
+    if (!fresh.ok() || fresh->stale)
+      return std::move(done)(MakeError(Reason::kNoLeader, Outcome::kNotApplied, "the controllers don't answer"));
+    std::vector<quorum::MessageRecord> records = NewBindings(*fresh->image, id, bound);
+    records.emplace_back(pause);
+    ProposeInTurn(replica, std::move(records), std::move(done));
+  });
+}
+
 }  // namespace
+
+std::optional<quorum::Binding> NewBinding(const MetadataImage& image, const PartitionId& sender,
+                                          const std::string& name, const Uuid& previous) {
+  const std::optional<TopicInfo> topic = image.FindTopic(name);
+  if (!topic.has_value() || topic->id.value() == previous) return std::nullopt;
+  const TopicKind kind = image.KindOf(topic->id);
+  if (kind != TopicKind::kRaft && kind != TopicKind::kRecords) return std::nullopt;
+  return quorum::Binding{name,
+                         previous,
+                         topic->id.value(),
+                         kind == TopicKind::kRaft ? topic->partition_count : 0,
+                         image.TopicConfigs(topic->id).contains(kRaftRestoreKey),
+                         sender.topic.value()};
+}
 
 absl::Status AsRefusalOfLeader(const absl::Status& refusal, const Replica& replica, const QuorumNode& node) {
   if (refusal.ok()) return refusal;
@@ -95,13 +150,14 @@ void ReceiveDelivery(const Replica& replica, QuorumNode& node, const MetadataIma
       std::move(received));
 }
 
-void RunMessageAction(const ReplicaPtr& replica, int8_t action, uint64_t token, uint64_t position,
-                      MessageActionDone done) {
+void RunMessageAction(const ReplicaPtr& replica, requests::Requests& requests, Clock& clock, int8_t action,
+                      uint64_t token, uint64_t position, MessageActionDone done) {
   using Step = quorum::DeliveryPause::Step;
   if (replica == nullptr || !replica->leadership().is_self)
     return std::move(done)(MakeError(Reason::kNotLeader, Outcome::kNotApplied, "it doesn't lead the partition"));
   // Below that level, the partition has neither sent nor received.
   if (absl::Status early = replica->messages().CheckLevel(); !early.ok()) return std::move(done)(std::move(early));
+  if (action == wire::kPauseMessages) return BindAndPause(replica, requests, clock, token, std::move(done));
   const quorum::MessageState::Summary summary = replica->messages().Summarize();
   quorum::MessageRecord record = quorum::ConflictWaiver();
   if (action == wire::kRepeatDeadLetter) {
@@ -110,8 +166,6 @@ void RunMessageAction(const ReplicaPtr& replica, int8_t action, uint64_t token, 
     return RepeatLetter(replica, *summary.oldest_letter, std::move(done));
   }
   if (action == wire::kDropDeadLetters) record = quorum::LetterDrop{summary.last_letter};
-  if (action == wire::kPauseMessages)
-    record = quorum::DeliveryPause{Step::kBegin, token, replica->info().id.topic.value()};
   if (action == wire::kRenewPause) record = quorum::DeliveryPause{Step::kRenew, token};
   if (action == wire::kEndPause) record = quorum::DeliveryPause{Step::kEnd, token};
   ProposeMessageRecord(replica, quorum::ProposalOfMessageRecord(record), std::move(done));

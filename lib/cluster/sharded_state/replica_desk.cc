@@ -58,9 +58,11 @@ std::string EncodeComparison(const ReplicaComparison& comparison) {
 
 }  // namespace
 
-ReplicaDesk::ReplicaDesk(Plane* plane, const Node* node, const NodeDependencies& dependencies)
+ReplicaDesk::ReplicaDesk(Plane* plane, const Node* node, requests::Requests* requests,
+                         const NodeDependencies& dependencies)
     : plane_(plane),
       node_(node),
+      requests_(requests),
       clock_(dependencies.clock),
       files_(dependencies.files),
       folder_(storage::JoinPath(plane_->path(), "transfers")),
@@ -92,8 +94,8 @@ void ReplicaDesk::Dispatch(const Request& request, Respond respond) {
   if (request.action == wire::kListReplicas) return std::move(respond)(List(*host, *topic));
   if (request.action == wire::kRecoverReplica) return Recover(*host, id, request, std::move(respond));
   if (request.action >= wire::kPauseMessages && request.action <= wire::kResumeMessages) {
-    return RunMessageAction(plane_->Find(id), request.action, static_cast<uint64_t>(request.transfer),
-                            static_cast<uint64_t>(request.position),
+    return RunMessageAction(plane_->Find(id), *requests_, *clock_, request.action,
+                            static_cast<uint64_t>(request.transfer), static_cast<uint64_t>(request.position),
                             [respond = std::move(respond)](const absl::StatusOr<int64_t>& count) mutable {
                               if (!count.ok()) return std::move(respond)(RefuseOperator(count.status().message()));
                               Response counted;

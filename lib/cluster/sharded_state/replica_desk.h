@@ -27,7 +27,7 @@ class ReplicaDesk {
   using Respond = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
 
   // The desk uses these until Stop has returned. The plane is open.
-  ReplicaDesk(Plane* plane, const Node* node, const NodeDependencies& dependencies);
+  ReplicaDesk(Plane* plane, const Node* node, requests::Requests* requests, const NodeDependencies& dependencies);
   ~ReplicaDesk() { Stop(); }
 
   // Drops `respond` after Stop.
@@ -63,6 +63,7 @@ class ReplicaDesk {
 
   Plane* const plane_;
   const Node* const node_;
+  requests::Requests* const requests_;
   Clock* const clock_;
   FileSystem* const files_;
   const std::string folder_;

@@ -11,8 +11,8 @@ namespace quorate::quorum {
 namespace {
 
 constexpr uint8_t kMessageStateFormat = 1;
-// A partition takes no more messages at this multiple of its queue's limit, or with so many dead letters.
-constexpr size_t kQueueLimitsForMessages = 4;
+// Messages may add this multiple of the queue's limit to a full queue, and so many dead letters.
+constexpr size_t kQueueLimitsForMessages = 3;
 constexpr size_t kDeadLettersMax = 1000;
 
 bool HasSent(const CommittedRecord& record) { return !record.sent->empty() && record.refusal->ok(); }
@@ -130,6 +130,7 @@ absl::Status MessageState::TakeEffects(const CommittedRecord& record) {
     Enqueue(sent.topic, std::make_shared<OutgoingMessage>(OutgoingMessage{record.epoch, record.offset, time_ms,
                                                                           std::move(sent.key), std::move(sent.data)}));
   }
+  if (record.sender.empty() && !record.sent->empty()) written_bytes_ = outbox_.bytes();
   return absl::OkStatus();
 }
 
@@ -261,6 +262,7 @@ absl::Status MessageState::Load(absl::string_view bytes) {
     const absl::string_view cause = TakeText(&in);
     Bury(is_incoming, topic, cause, TakeMessage(&in));
   }
+  written_bytes_ = outbox_.bytes();
   if (bytes.empty() || (format == kMessageStateFormat && in.AtEnd())) return absl::OkStatus();
   return MakeError(Reason::kCorruption, Outcome::kUnknown, "the stored messages are malformed, or of a later version");
 }
@@ -290,8 +292,10 @@ absl::Status MessageState::CheckTakesMessages() const {
   if (absl::Status early = CheckLevel(); !early.ok()) return early;
   const MutexLock lock(mutex_);
   const size_t bytes = outbox_.bytes() + letter_bytes_;
-  if (bytes < kQueueLimitsForMessages * options_.bytes_max && letters_.size() < kDeadLettersMax)
-    return absl::OkStatus();
+  // A burst of writes can overfill the queue by far. If it took the messages' room, partitions that send to each other
+  // would wait for ever.
+  const size_t bytes_max = std::max(options_.bytes_max, written_bytes_) + kQueueLimitsForMessages * options_.bytes_max;
+  if (bytes < bytes_max && letters_.size() < kDeadLettersMax) return absl::OkStatus();
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                    absl::StrCat("the partition takes no messages while it has ", outbox_.messages(),
                                 " undelivered ones and ", letters_.size(), " dead letters, with ", bytes, " bytes"));
@@ -302,6 +306,11 @@ MessageState::Summary MessageState::Summarize() const {
   Summary summary{outbox_.origin(), pause_, outbox_.Targets(), outbox_.messages(), letters_.size(), {}, last_letter_};
   if (!letters_.empty()) summary.oldest_letter = letters_.front();
   return summary;
+}
+
+std::map<std::string, Uuid> MessageState::BoundRaftTopics() const {
+  const MutexLock lock(mutex_);
+  return outbox_.BoundRaftTopics();
 }
 
 std::optional<StreamPosition> MessageState::PositionAt(const StreamName& name, uint64_t count) const {

@@ -91,6 +91,7 @@ class MessageState {
   [[nodiscard]] absl::Status CheckLevel() const;
   [[nodiscard]] Summary Summarize() const;
   // As in Outbox.
+  [[nodiscard]] std::map<std::string, Uuid> BoundRaftTopics() const;
   [[nodiscard]] std::optional<StreamPosition> PositionAt(const StreamName& name, uint64_t count) const;
   [[nodiscard]] StreamSlice Read(const StreamName& name, StreamPosition after, size_t count_max,
                                  size_t bytes_max) const;
@@ -130,6 +131,8 @@ class MessageState {
   std::list<DeadLetter> letters_ QUORATE_GUARDED_BY(mutex_);
   size_t letter_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t last_letter_ QUORATE_GUARDED_BY(mutex_) = 0;
+  // The queue's size after the last write that has sent, or after a load. Only the leader's checks use it.
+  size_t written_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
 };
 
 // Fails if the record has sent, and hasn't been refused. For a state machine that isn't a partition's.

@@ -125,6 +125,14 @@ std::vector<OutboxTarget> Outbox::Targets() const {
   return waiting;
 }
 
+std::map<std::string, Uuid> Outbox::BoundRaftTopics() const {
+  std::map<std::string, Uuid> bound;
+  for (const auto& [topic, target] : targets_) {
+    if (target.partitions > 0) bound.emplace(topic, target.id);
+  }
+  return bound;
+}
+
 bool Outbox::IsKafka(absl::string_view topic) const {
   const auto found = targets_.find(topic);
   return found != targets_.end() && found->second.id != Uuid() && found->second.partitions == 0;

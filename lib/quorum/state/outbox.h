@@ -66,6 +66,8 @@ class Outbox {
   size_t WaiveConflicts();
 
   [[nodiscard]] std::vector<OutboxTarget> Targets() const;
+  // The id to which each topic with state machines is bound, also if no message waits for it.
+  [[nodiscard]] std::map<std::string, Uuid> BoundRaftTopics() const;
   [[nodiscard]] bool IsKafka(absl::string_view topic) const;
   // nullopt if the stream has trimmed that position, or hasn't reached it.
   [[nodiscard]] std::optional<StreamPosition> PositionAt(const StreamName& name, uint64_t count) const;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <atomic>
 #include <memory>
+#include <set>
 #include <string>
 #include <thread>
 #include <utility>
@@ -151,7 +152,7 @@ struct Shop {
       for (const auto& [partition, fetched] : consumer->Poll(absl::Milliseconds(50)).value_or(Consumer::Polled())) {
         for (const ConsumerRecord& record : fetched.records) {
           values.emplace_back(*record.value);
-          CHECK(record.headers.size() == 3);
+          CHECK(record.headers.back().key == "quorate.number");
         }
       }
       return !values.empty() && values.back() == last;
@@ -251,6 +252,73 @@ TEST_CASE_METHOD(Shop, "A backup under load restores each message once, in all t
   REQUIRE(testing::WaitUntil([&] { return Stock().ends_with("end"); }, kMessagesPatience));
   const std::vector<std::string> numbers = absl::StrSplit(Stock(), ',');
   for (size_t i = 0; i + 1 < numbers.size(); ++i) REQUIRE(numbers[i] == absl::StrCat(i));
+}
+
+TEST_CASE_METHOD(Shop, "A second restore doesn't take a topic of the first for done", "[messages]") {
+  Send("a");
+  AwaitStock("a");
+  REQUIRE(BackUpTopic(*admin, "orders", backup / "1").ok());
+  Delete("orders");
+  Delete("stock");
+  Restore("orders");
+  Send("b");
+  AwaitStock("ab");
+  Delete("orders");
+  CHECK_THAT(std::string(RestoreTopic(*admin, "orders", backup / "1").status().message()), Contains("stock exists"));
+  Delete("stock");
+  Restore("orders");
+  Send("c");
+  AwaitStock("ac");
+}
+
+TEST_CASE("A sender's backup isn't restored under another name", "[messages]") {
+  const Shop shop({RelayTopic("orders", {"stock"}), RelayTopic("stock"), RelayTopic("copy", {"stock"})});
+  shop.Delete("copy");
+  REQUIRE(BackUpTopic(*shop.admin, "orders", shop.backup / "1", {.alone = true}).ok());
+  CHECK_THAT(std::string(RestoreTopic(*shop.admin, "copy", shop.backup / "1").status().message()),
+             Contains("a second time"));
+}
+
+TEST_CASE_METHOD(Shop, "A backup is consistent although a receiver was created again while its sender was idle",
+                 "[messages]") {
+  Send("a");
+  AwaitStock("a");
+  AwaitCount("orders", &RaftReplicaDescription::queued_messages, 0);
+  Delete("stock");
+  Create({.name = "stock", .partitions = 2, .replication_factor = 1});
+  AwaitStock("");
+  REQUIRE(BackUpTopic(*admin, "orders", backup / "1").ok());
+  Delete("orders");
+  Delete("stock");
+  Restore("orders");
+  Send("b");
+  AwaitStock("b");
+}
+
+TEST_CASE("A burst that overfills a queue leaves room for its own messages", "[messages]") {
+  DeclaredTopic stock = RelayTopic("stock", {"stock"});
+  stock.send_queue_bytes = 4096;
+  const Shop shop({stock});
+  const std::vector<std::string> burst(1000, "stock k x");
+  REQUIRE(shop.member().WriteAll("stock", "k", burst, {.timeout = kMessagesPatience}).ok());
+  shop.AwaitStock(std::string(burst.size(), 'x'));
+}
+
+TEST_CASE("A Kafka topic that is created again under load gets each message once", "[messages]") {
+  Shop shop({RelayTopic("orders", {"feed"}), {.name = "feed", .partitions = 1, .kind = TopicKind::kRecords}});
+  std::atomic<bool> is_done = false;
+  std::thread load([&] {
+    for (int i = 0; !is_done; ++i) shop.Write("orders", absl::StrCat("feed k ", i)).IgnoreError();
+  });
+  for (int round = 0; round < 10; ++round) {
+    CHECK(shop.admin->DeleteTopics({"feed"}).ok());
+    CHECK(shop.cluster->CreateTopic({.name = "feed", .partitions = 1, .replication_factor = 1}).ok());
+  }
+  is_done = true;
+  load.join();
+  shop.Send("end", "feed");
+  const std::vector<std::string> values = shop.ReadFeed("k end");
+  CHECK(std::set(values.begin(), values.end()).size() == values.size());
 }
 
 TEST_CASE_METHOD(Shop, "After a restore of one topic alone, messages wait for the operator", "[messages]") {

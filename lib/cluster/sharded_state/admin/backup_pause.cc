@@ -20,6 +20,8 @@ bool HasAnyLeader(const TopicDescription& topic) {
   return std::ranges::any_of(topic.partitions, [](const PartitionDescription& each) { return each.leader != kNoNode; });
 }
 
+}  // namespace
+
 // Any instance that declares a topic knows its targets.
 absl::StatusOr<std::vector<std::string>> TargetsOf(AdminClient& admin, const TopicDescription& topic) {
   std::vector<NodeId> instances;
@@ -40,8 +42,6 @@ absl::StatusOr<std::vector<std::string>> TargetsOf(AdminClient& admin, const Top
   }
   return failure;
 }
-
-}  // namespace
 
 absl::StatusOr<ConnectedTopics> FindConnectedTopics(AdminClient& admin, const std::string& topic) {
   absl::StatusOr<std::vector<TopicDescription>> all = admin.DescribeTopics(std::nullopt);

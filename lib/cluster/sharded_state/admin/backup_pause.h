@@ -25,6 +25,9 @@ struct ConnectedTopics {
   std::vector<TopicDescription> senders = {};  // those of all that send to one of all
 };
 
+// The topic's DeclaredTopic::sends_to.
+absl::StatusOr<std::vector<std::string>> TargetsOf(AdminClient& admin, const TopicDescription& topic);
+
 absl::StatusOr<ConnectedTopics> FindConnectedTopics(AdminClient& admin, const std::string& topic);
 
 class BackupPause {

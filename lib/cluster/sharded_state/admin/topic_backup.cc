@@ -42,6 +42,7 @@ struct BackupIndex {
   std::string mark;  // tells this backup from others
   std::set<int32_t> missing = {};
   std::vector<BackupIndex> companions = {};
+  bool sends = false;
 };
 
 template <typename... Parts>
@@ -87,6 +88,7 @@ absl::StatusOr<BackupIndex> ReadVerifiedIndex(FileSystem* files, const std::stri
   BackupIndex index{{values["topic"], partitions, static_cast<int16_t>(replicas), 0, absl::FromUnixMillis(created_ms)},
                     {},
                     MarkOfIndex(created_ms, lines)};
+  index.sends = values.contains("sends");
   for (int32_t i = 0; i < partitions; ++i) {
     if (values.contains(absl::StrCat("missing.", i))) {
       index.missing.insert(i);
@@ -237,6 +239,8 @@ absl::StatusOr<BackupIndex> CopyTopic(AdminClient& admin, const std::string& top
   absl::Status cause;
   status = DownloadPartitions(admin, *described, files, directory, messages, &missing, &cause);
   if (!status.ok()) return status;
+  const absl::StatusOr<std::vector<std::string>> targets = TargetsOf(admin, *described);
+  if (!targets.ok()) return client::WithContext(topic, targets.status());
   // An earlier release would restore the topic without its companions.
   const int plain_version = missing.empty() ? 1 : 2;
   std::string lines =
@@ -254,6 +258,7 @@ absl::StatusOr<BackupIndex> CopyTopic(AdminClient& admin, const std::string& top
     if (backup->is_confirmed) ++info.confirmed_partitions;
     absl::StrAppend(&lines, "digest.", i, "=", backup->digest, "\n");
   }
+  if (!targets->empty()) absl::StrAppend(&lines, "sends=true\n");
   for (size_t i = 0; i < companion_marks.size(); ++i)
     absl::StrAppend(&lines, "companion.", i, "=", companion_marks[i], "\n");
   status = messages.Renew();
@@ -266,8 +271,9 @@ absl::StatusOr<BackupIndex> CopyTopic(AdminClient& admin, const std::string& top
 // ---- Restoring ----
 
 absl::StatusOr<TopicDescription> CreateOrResume(AdminClient& admin, const std::string& name, const BackupIndex& index,
-                                                int16_t replicas) {
+                                                const TopicRestoreOptions& options) {
   const std::string key(kRaftRestoreKey);
+  const int16_t replicas = options.replicas == 0 ? index.info.replicas : options.replicas;
   const NewTopic wanted{
       name, index.info.partitions, replicas, {}, {{std::string(kDataPlaneKey), "raft"}, {key, index.mark}}};
   const absl::StatusOr<std::vector<TopicResult>> created = admin.CreateTopics({wanted}, /*validate_only=*/false);
@@ -363,8 +369,7 @@ absl::Status AwaitRestored(AdminClient& admin, const TopicDescription& created, 
 absl::StatusOr<TopicBackupInfo> RestoreOne(AdminClient& admin, const std::string& topic, const std::string& directory,
                                            const BackupIndex& index, const TopicRestoreOptions& options) {
   FileSystem* const files = options.files == nullptr ? PosixFileSystem() : options.files;
-  const absl::StatusOr<TopicDescription> created =
-      CreateOrResume(admin, topic, index, options.replicas == 0 ? index.info.replicas : options.replicas);
+  const absl::StatusOr<TopicDescription> created = CreateOrResume(admin, topic, index, options);
   if (!created.ok()) return created.status();
   absl::Status status;
   for (const PartitionDescription& partition : created->partitions) {
@@ -391,12 +396,21 @@ absl::StatusOr<TopicBackupInfo> RestoreOne(AdminClient& admin, const std::string
 }
 
 // A restored topic would exchange messages with the one that is to be replaced, so all must be gone before the first.
-absl::Status CheckNameIsFree(AdminClient& admin, const std::string& name, const std::string& mark) {
-  absl::StatusOr<TopicDescription> topic = DescribeRaftTopic(admin, name);
-  if (!topic.ok() || topic->configs[std::string(kRaftRestoreKey)] == mark) return absl::OkStatus();
-  return TopicBackupError(Reason::kRefused, "the topic ", name,
-                          " exists. The backup has several topics that send to each other: delete them all first with "
-                          "quorate topics --delete, or restore one with --alone");
+// `topic` is created first and filled last. So without it, a companion from this backup is no rest of an interrupted
+// restore, and may have newer writes.
+absl::Status BeginJointRestore(AdminClient& admin, const std::string& topic, const BackupIndex& index,
+                               const TopicRestoreOptions& options) {
+  const bool has_begun = DescribeRaftTopic(admin, topic).ok();
+  for (const BackupIndex& companion : index.companions) {
+    absl::StatusOr<TopicDescription> found = DescribeRaftTopic(admin, companion.info.topic);
+    if (KafkaErrorOf(found.status()) == wire::kUnknownTopicOrPartition) continue;
+    if (!found.ok()) return found.status();
+    if (has_begun && found->configs[std::string(kRaftRestoreKey)] == companion.mark) continue;
+    return TopicBackupError(Reason::kRefused, "the topic ", companion.info.topic,
+                            " exists. The backup has several topics that send to each other: delete them all first "
+                            "with quorate topics --delete, or restore one with --alone");
+  }
+  return CreateOrResume(admin, topic, index, options).status();
 }
 
 bool IsRestored(AdminClient& admin, const BackupIndex& index) {
@@ -450,13 +464,15 @@ absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::stri
   if (!index->missing.empty() && !options.partial)
     return raft_topics::TopicBackupError(Reason::kRefused,
                                          raft_topics::DescribePartialBackup(directory, index->missing));
-  for (size_t i = 0; !options.alone && i < index->companions.size(); ++i) {
-    const raft_topics::BackupIndex& companion = index->companions[i];
-    for (const auto& [name, mark] : {std::pair(topic, index->mark), std::pair(companion.info.topic, companion.mark)}) {
-      if (absl::Status free = raft_topics::CheckNameIsFree(admin, name, mark); !free.ok()) return free;
-    }
+  if (index->sends && topic != index->info.topic) {
+    return raft_topics::TopicBackupError(
+        Reason::kRefused, index->info.topic,
+        " sends messages, and a copy under another name would deliver its queue a second time. To look into the "
+        "backup, restore it into another cluster");
   }
-  // The topic itself comes last, so that its existence shows a complete restore.
+  if (!options.alone && !index->companions.empty()) {
+    if (absl::Status begun = raft_topics::BeginJointRestore(admin, topic, *index, options); !begun.ok()) return begun;
+  }
   for (size_t i = 0; !options.alone && i < index->companions.size(); ++i) {
     const raft_topics::BackupIndex& companion = index->companions[i];
     if (raft_topics::IsRestored(admin, companion)) continue;
