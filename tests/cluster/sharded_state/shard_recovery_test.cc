@@ -563,7 +563,8 @@ TEST_CASE("A backup gives a checkpoint up once it has stopped growing", "[shard_
   dependencies.clock = &clock;
   dependencies.files = PosixFileSystem();
   dependencies.executors = ThreadExecutorFactory();
-  raft_topics::ReplicaDesk desk(node::RaftPlaneOf(*site.running.at(2)), &site.node(2), dependencies);
+  raft_topics::ReplicaDesk desk(node::RaftPlaneOf(*site.running.at(2)), &site.node(2), /*requests=*/nullptr,
+                                dependencies);
   const auto request = raft_topics::DeskRequest(wire::kDownloadBackup, site.topic().value(), 0);
   const auto poll = [&] {
     return Await<absl::StatusOr<wire::RaftReplicasResponse>>([&](auto done) { desk.Serve(request, std::move(done)); })
