@@ -35,7 +35,6 @@ class KafkaFeed final : public raft_topics::Feed {
     after_ = after;
     messages_ = std::move(messages);
     done_ = std::move(done);
-    if (absl::Status gone = CheckTopic(); !gone.ok()) return OnLane(&KafkaFeed::Fail)(gone);
     if (producer_ == nullptr) {
       auto made = client::NewProducer(node_, {.delivery_timeout = kFeedRequestTimeout,
                                               .transactional_id = stream_.name,
@@ -43,6 +42,8 @@ class KafkaFeed final : public raft_topics::Feed {
       if (!made.ok()) return OnLane(&KafkaFeed::Fail)(made.status());
       producer_ = *std::move(made);
     }
+    // The node shows its metadata only once it has a client.
+    if (absl::Status gone = CheckTopic(); !gone.ok()) return OnLane(&KafkaFeed::Fail)(gone);
     producer_->BeginTransaction(OnLane(&KafkaFeed::OnBegun));
   }
 
