@@ -355,7 +355,7 @@ TEST_CASE("Without a digest, the members compare their snapshots", "[quorum]") {
   cluster.Found();
   REQUIRE(cluster.Write(3, "5").ok());
   CHECK(cluster.Compare(2).value().AllAgree());
-  cluster.At(3).machine->sum = 6;
+  cluster.At(3).machine->applied.back() = "6";
   CHECK(cluster.Compare(2).value().Differing() == std::vector{NodeId(3)});
 }
 
