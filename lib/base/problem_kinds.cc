@@ -360,6 +360,13 @@ std::string RemedyForLostController(const ReplicaKey& voter, size_t voters) {
       voter.directory.is_zero() ? "$(quorate storage random-uuid)" : voter.directory.ToString());
 }
 
+std::string RemedyByImport(absl::string_view partition) {
+  const size_t dash = partition.rfind('-');
+  return absl::StrCat("stop the broker, and run quorate storage import-partition DIRECTORY --config FILE --topic ",
+                      ShellWord(partition.substr(0, dash)), " --partition ", ShellWord(partition.substr(dash + 1)),
+                      ", and likewise for any other");
+}
+
 absl::string_view RemedyForHandshake(absl::string_view failure) {
   if (!absl::StrContains(failure, "TLS") || !absl::StrContains(failure, "certificate")) return "";
   if (absl::StrContains(failure, "expired"))

@@ -51,6 +51,8 @@ HealthProblem WithPartition(HealthProblem problem, absl::string_view topic, int3
 std::string ListOfMembers(absl::Span<const Voter> voters);
 // The remedy for one of `voters` controllers that the others miss, while they have a leader.
 std::string RemedyForLostController(const ReplicaKey& voter, size_t voters);
+// How to import the records of a partition such as "orders-0" from a directory that the operator has.
+std::string RemedyByImport(absl::string_view partition);
 // For a running peer with which no connection comes about (PeerHandler::OnPeerRefused). `peer` is such as "node 2".
 HealthProblem RefusedPeerProblem(QuorumOwner owner, absl::string_view peer, const absl::Status& why);
 // Empty unless a failed connection's message blames a certificate.

@@ -65,13 +65,14 @@ std::vector<HealthProblem> LostMetadata::Problems() const {
   lock.Unlock();
   const std::string path = storage::JoinPath(metadata_path_, kLostMetadataName);
   if (names.empty() || (has_file && !files_->Exists(path).value_or(true))) return {};
-  return {MakeProblem("metadata_lost",
-                      absl::StrCat("this broker has started with an empty metadata log, and the cluster knows none of "
-                                   "its topics, so the records of ",
-                                   names, " are set aside as strays"),
-                      absl::StrCat("Create the topics again, and use quorate storage import-partition before any "
-                                   "client writes. Afterwards, or to accept the loss, ",
-                                   has_file ? absl::StrCat("delete the list ", path) : "restart the broker"))};
+  return {MakeProblem(
+      "metadata_lost",
+      absl::StrCat("this broker has started with an empty metadata log, and the cluster knows none of "
+                   "its topics, so the records of ",
+                   names, " are set aside as strays"),
+      absl::StrCat("Keep the clients away, create the topics again, move the strays out of log.dirs, ",
+                   RemedyByImport(names.substr(0, names.find(' '))), ". Afterwards, or to accept the loss, ",
+                   has_file ? absl::StrCat("delete the list ", path) : "restart the broker"))};
 }
 
 }  // namespace quorate::node

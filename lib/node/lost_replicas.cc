@@ -250,7 +250,7 @@ std::vector<HealthProblem> LostReplicas::Problems() const {
       absl::StrCat("the only replica of ", names, " has lost its records, because a data directory is gone"),
       absl::StrCat("If the old disk still exists, ",
                    has_offline ? "put it back into log.dirs while the partitions are offline, or " : "",
-                   "use quorate storage import-partition. To accept the loss, ",
+                   RemedyByImport(names.substr(0, names.find(' '))), ". To accept the loss, ",
                    has_offline ? "run an unclean election for those that are offline, and " : "",
                    has_file ? absl::StrCat("delete the list ", path) : "restart the broker"))};
 }

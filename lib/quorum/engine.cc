@@ -12,6 +12,7 @@
 #include "base/invariant.h"
 #include "base/prefetch.h"
 #include "base/threads.h"
+#include "quorate/text.h"
 #include "quorum/admin/health/description.h"
 #include "quorum/admin/health/invariants.h"
 #include "quorum/admin/health/observed_problems.h"
@@ -83,6 +84,8 @@ raft::EngineConfig Engine::MakeCoreConfig() {
   const uint64_t incarnation_high = context_.dependencies.random->Next();
   config.incarnation = IncarnationId(Uuid(incarnation_high, context_.dependencies.random->Next()));
   if (sender_.identity().has_value()) config.incarnation = sender_.identity()->incarnation;  // a repair came first
+  if (const std::string place = context_.dependencies.log->place(); !place.empty())
+    config.directory_argument = ShellWord(place);
   config.may_vote = context_.options.may_vote;
   config.priority = PriorityInForce();
   config.advertised_endpoints = context_.options.advertised_endpoints;

@@ -56,8 +56,9 @@ void CommittedPrefix::RefuseLeader(absl::string_view what) {
   if (is_halting()) return;
   halt_cause_ = absl::StrCat(
       what,
-      ". Voters were probably started from older copies. This node keeps its files. Bring their newer directories "
-      "back, or keep one side and replace the other's disks: see \"Older copies\" in docs/manual/recover.md");
+      ". Voters were probably started from older copies, and this node may be on either side. It keeps its files. Stop "
+      "all nodes. Bring the newer directories back, or keep one side and replace the other's disks: see \"Older "
+      "copies\" in docs/manual/recover.md");
   if (!IsKept()) return roles_.HaltWith(Reason::kCorruption, halt_cause_);
   Advance();
   state_.stored.contradicted = true;

@@ -373,15 +373,15 @@ bool CoreImpl::HaltIfLeftBehind(const Message& message) {
   if (state_.is_bound() && peer.bound && peer.history != state_.history() &&
       OriginOf(peer.history) == HistoryOrigin::kFounded)
     return false;
+  const EngineConfig& config = state_.config;
   roles_.HaltWith(
       Reason::kWrongCluster,
-      absl::StrCat(
-          "this node was left behind: it is in epoch ", state_.epoch.value(), ", and node ", message.from.id.value(),
-          " is in epoch ", epoch, " of a quorum that was formed anew after a lost majority. This log is unchanged",
-          state_.config.links_are_monitored
-              ? absl::StrCat(". To set it aside on a QuorumHost, stop that and run quorate member recover DIR --group=",
-                             state_.config.cluster_id.ToString(), " --rejoin ", epoch)
-              : ". To discard it and join, run quorate member recover DIR --rejoin EPOCH"));
+      absl::StrCat("this node was left behind: it is in epoch ", state_.epoch.value(), ", and node ",
+                   message.from.id.value(), " is in epoch ", epoch,
+                   " of a quorum that was formed anew after a lost majority. This log is unchanged. To set it aside "
+                   "and join, stop the process, and run quorate member recover ",
+                   config.directory_argument,
+                   config.links_are_monitored ? " --group=" + config.cluster_id.ToString() : "", " --rejoin ", epoch));
   return true;
 }
 

@@ -49,6 +49,8 @@ struct EngineConfig : CoreConfig {
   static constexpr NodeId kDisklessIdMin{1'000'000'000};  // observers with such ids keep none
   // While the high watermark is below this offset, even an observer may lead, to pass its log on to the voters.
   Offset leads_until = {};
+  // The replica's directory as a word of the shell, for the commands that messages advise.
+  std::string directory_argument = "DIR";
 };
 
 // The quorum's level (quorate/quorum_level.h) as the log notes it; 0: it has never risen.

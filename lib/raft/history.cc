@@ -367,9 +367,11 @@ std::string History::DescribeConflict() const {
   // A probe has no epoch, so it can arrive before the message at which a replica halts as left behind.
   const auto is_recovered = [](const auto& each) { return OriginOf(each.second.history) == HistoryOrigin::kRecovered; };
   if (OriginOf(state_.history()) != HistoryOrigin::kRecovered && std::ranges::all_of(conflicts_, is_recovered)) {
+    const std::string remedy =
+        absl::StrCat(". To set its log aside and join, stop it, and run quorate member recover ",
+                     state_.config.directory_argument, " --rejoin EPOCH, with the epoch that the recovery has printed");
     return absl::StrCat("node ", self, " has missed a recovery: ", absl::StrJoin(others, " and "),
-                        ". It keeps its files",
-                        advises ? ". To discard its log and join, run quorate member recover DIR --rejoin EPOCH" : "");
+                        ". It keeps its files", advises ? remedy : "");
   }
   return absl::StrCat("this cluster id was founded more than once: node ", self, " has ",
                       NameOfHistory(state_.history()), ", but ", absl::StrJoin(others, " and "),

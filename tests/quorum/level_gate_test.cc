@@ -222,6 +222,7 @@ TEST_CASE("M-51: a risen level outlasts snapshots, restarts and a hold, and shut
   cluster.RunOld(3);
   cluster.RunHeld(1);
   CHECK(cluster.Later(1).leader == kNoNode);
+  CHECK_THAT(cluster.Later(1).not_ready, matchers::Contains("node 3 knows levels up to 6"));
   cluster.RunHeld(2);
   CHECK(cluster.Later(1).level == kNewLevel);
   CHECK(cluster.Later(3).leader == kNoNode);

@@ -29,6 +29,14 @@ size_t CountReachedVoters(const EngineContext& context, const PeerLinks& peers) 
   }));
 }
 
+// Why a peer's release is refused. Such a peer may be connected, and still doesn't count.
+std::optional<HealthProblem> FindOldPeer(const PeerLinks& peers) {
+  for (HealthProblem& problem : peers.Problems()) {
+    if (problem.kind == "peer_too_old") return std::move(problem);
+  }
+  return std::nullopt;
+}
+
 // Only a replica with records can name a directory to recover from.
 std::string RemedyForEmptyVoters(const EngineContext& context) {
   const std::string place = context.core->log_end().end > Offset(0) ? context.dependencies.log->place() : "";
@@ -47,6 +55,8 @@ HealthProblem NoLeaderProblem(const EngineContext& context, const PeerLinks& pee
     return MakeProblem(context.owner, "no_leader", std::move(cause));
   if (const std::optional<HealthProblem> refusal = peers.RefusalByAnyVoter())
     return MakeProblem("no_leader", std::move(cause), refusal->remedy);
+  if (const std::optional<HealthProblem> old = FindOldPeer(peers))
+    return MakeProblem("no_leader", std::move(cause), old->remedy);
   if (absl::StrContains(context.core->missing_records(), raft::kTooManyEmptyVoters))
     return MakeProblem("no_leader", std::move(cause), RemedyForEmptyVoters(context));
   const size_t voters = context.core->voters().size();
@@ -60,7 +70,8 @@ std::string NoLeaderText(const EngineContext& context, const PeerLinks& peers) {
   if (context.core == nullptr && !context.damage.empty()) return "no leader is known: " + context.damage;
   if (context.core == nullptr) return "no leader is known: this node hasn't opened its log yet";
   const std::vector<Voter>& voters = context.core->voters();
-  const std::optional<HealthProblem> refusal = peers.RefusalByAnyVoter();
+  std::optional<HealthProblem> refusal = peers.RefusalByAnyVoter();
+  if (!refusal.has_value()) refusal = FindOldPeer(peers);
   const std::string refused = refusal.has_value() ? "; " + refusal->message : "";
   if (voters.empty()) {
     return absl::StrCat("no leader is known: node ", context.options.self.id.value(),

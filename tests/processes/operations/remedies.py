@@ -225,8 +225,7 @@ def damaged_sole_replica(nodes: Nodes) -> None:
     health = start(nodes)
     nodes.tool("topics", "--create", "--topic", "audit", "--replica-assignment", 3)
     for record in (b"first\n", b"second\n"):
-        subprocess.run([nodes.program, "console-producer", "--bootstrap-server", nodes.servers, "--topic", "audit"],
-                       input=record, check=True, timeout=TIMEOUT_S)
+        produce(nodes, "audit", record)
     nodes.stop(3)
     (segment,) = nodes.data(3).glob("audit-0/*.log")
     segment.write_bytes(segment.read_bytes().replace(b"first", b"frist"))
@@ -239,6 +238,92 @@ def damaged_sole_replica(nodes: Nodes) -> None:
     (offsets := nodes.folder / "offsets.json").write_text(json.dumps(
         {"version": 1, "partitions": [{"topic": "audit", "partition": 0, "offset": int(last) + 1}]}))
     health.follow("leader_lacks_records", known={"FILE": offsets})
+
+
+def produce(nodes: Nodes, topic: str, record: bytes) -> None:
+    subprocess.run([nodes.program, "console-producer", "--bootstrap-server", nodes.servers, "--topic", topic],
+                   input=record, check=True, timeout=TIMEOUT_S)
+
+
+def import_as_printed(nodes: Nodes, node: int, line: str, directory: Path) -> None:
+    """Takes the steps of a problem about the partition audit-0, whose only record is in `directory`."""
+    nodes.stop(node)
+    run_printed(nodes.program, line, known={"DIRECTORY": directory, "FILE": nodes.write_config(node)})
+    nodes.start(node)
+    nodes.wait_until_ready()
+
+
+def require_record(nodes: Nodes) -> None:
+    Health(nodes.program, "--bootstrap-server", nodes.servers).await_passing()
+    read = nodes.tool("console-consumer", "--topic", "audit", "--partition", 0, "--offset", "earliest",
+                      "--max-messages", 1)
+    require("kept" in read, f"the record is lost: {read}")
+
+
+@case
+def sole_replica_on_a_lost_disk(nodes: Nodes) -> None:
+    second = nodes.folder / "second"
+    nodes.settings[3]["log.dirs"] = f"{nodes.data(3)},{second}"
+    nodes.format_options = ["--ignore-formatted"]
+    health = start(nodes)
+    nodes.tool("configs", "--alter", "--broker", 3, "--add-config", f"cordoned.log.dirs={nodes.data(3)}")
+    nodes.tool("topics", "--create", "--topic", "audit", "--replica-assignment", 3)
+    produce(nodes, "audit", b"kept\n")
+    nodes.stop(3)
+    old = second.rename(nodes.folder / "old")
+    nodes.format(3)
+    nodes.start(3)
+    line = health.await_problem("replicas_lost")
+    import_as_printed(nodes, 3, line, old / "audit-0")
+    health.follow("lossy_election")
+    require_record(nodes)
+
+
+@case
+def sole_node_without_its_metadata(nodes: Nodes) -> None:
+    nodes.broker_ports, nodes.controller_ports = {1: nodes.broker_ports[1]}, {1: nodes.controller_ports[1]}
+    nodes.servers = f"127.0.0.1:{nodes.broker_ports[1]}"
+    nodes.settings[1]["metadata.log.dir"] = metadata = nodes.folder / "metadata"
+    nodes.format_options = ["--ignore-formatted"]
+
+    def start_node() -> None:
+        nodes.format(1)
+        nodes.start(1)
+        nodes.wait_until_ready()
+
+    start_node()
+    nodes.tool("topics", "--create", "--topic", "audit", "--replica-assignment", 1)
+    produce(nodes, "audit", b"kept\n")
+    nodes.stop(1)
+    shutil.rmtree(metadata)
+    start_node()
+    line = Health(nodes.program, "--bootstrap-server", nodes.servers).await_problem("metadata_lost")
+    nodes.tool("topics", "--create", "--topic", "audit", "--replica-assignment", 1)
+    wait_until("the stray is there", lambda: any(nodes.data(1).glob("audit-0.*-stray")), PATIENCE_S)
+    (stray,) = nodes.data(1).glob("audit-0.*-stray")
+    import_as_printed(nodes, 1, line, stray.rename(nodes.folder / stray.name))
+    Path(re.findall(r"delete the list (\S+?)\.?(?: |$)", line)[0]).unlink()
+    require_record(nodes)
+
+
+@case
+def recovery_during_an_import(nodes: Nodes) -> None:
+    """Node 3 also misses the recovery."""
+    health = start(nodes)
+    nodes.tool("topics", "--create", "--topic", "moved", "--replica-assignment", 1, "--config",
+               "quorate.import.leader.epoch=1000")
+    wait_until("node 1 knows the topic", lambda: "moved" in nodes.topics(1), PATIENCE_S)
+    nodes.stop(*IDS)
+    nodes.run(nodes.program, "member", "recover", nodes.data(1), nodes.data(2), "--execute")
+    nodes.start(*IDS)
+    wait_until("node 3 halts", lambda: nodes.processes[3].poll() is not None, PATIENCE_S)
+    run_printed(nodes.program, re.findall(r'was left behind: [^"\n]*', nodes.log(3))[-1])
+    nodes.start(3)
+    nodes.wait_until_ready()
+    health.await_problem("import_interrupted")
+    nodes.tool("topics", "--delete", "--topic", "moved")
+    health.follow("import_interrupted")
+    health.await_passing()
 
 
 @case
