@@ -46,6 +46,7 @@ simulator_test(simulator_load_at_new_leader TIMEOUT 900 ARGUMENTS --seeds 1100..
 simulator_test(simulator_load_at_followers TIMEOUT 900 ARGUMENTS --seeds 1404..1404 --load)
 simulator_test(simulator_workloads TIMEOUT 900 ARGUMENTS --seeds 1..14 --workloads)
 simulator_test(simulator_long_apply_calls TIMEOUT 900 ARGUMENTS --seeds 53..53 --slow)
+simulator_test(simulator_refusals_without_a_queue TIMEOUT 900 ARGUMENTS --seeds 927..927 --slow)
 simulator_test(simulator_repetition_as_probe TIMEOUT 900 ARGUMENTS --seeds 73..73 --load)
 simulator_test(simulator_first_of_a_batch TIMEOUT 900 ARGUMENTS --seeds 152..152 --load)
 simulator_test(simulator_hasty_at_slower_follower TIMEOUT 900 ARGUMENTS --seeds 103..103 --workloads)

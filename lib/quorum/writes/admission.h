@@ -40,8 +40,8 @@ class Admission {
   }
   // Call it after every few events, with the state machine's position, Lag::awaited and Lag::share.
   void AfterEvents(Offset applied, NodeId awaited, double share);
-  // Whether it has held proposals within the last second.
-  [[nodiscard]] bool is_overloaded() const { return context_.Now() < held_until_; }
+  // Whether it has lately held or refused proposals. With short deadlines, it refuses them without holding any.
+  [[nodiscard]] bool is_overloaded() const { return has_problem() || context_.Now() < held_until_; }
   [[nodiscard]] Instant NextDeadline() const;
   // The leadership has ended.
   void Reset();
