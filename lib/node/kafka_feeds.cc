@@ -96,6 +96,7 @@ class KafkaFeed final : public raft_topics::Feed {
                        .key = message->key,
                        .value = message->data,
                        .headers = {{"quorate.sender", stream_.sender},
+                                   {"quorate.origin", stream_.origin},
                                    {"quorate.epoch", epoch},
                                    {"quorate.offset", offset},
                                    {"quorate.number", number}}},

@@ -164,8 +164,7 @@ void Courier::Bind(const PartitionId& id, Sender& sender, const OutboxTarget& ta
     Sender* const same = FindSender(id, replica, epoch);
     if (same == nullptr) return;
     same->is_logging = false;
-    const std::optional<quorum::Binding> binding =
-        image == nullptr ? std::nullopt : NewBinding(*image, id, name, previous);
+    const std::optional<quorum::Binding> binding = image == nullptr ? std::nullopt : NewBinding(*image, name, previous);
     // A feed of the former topic must first end its transaction, which would hold up the new one's consumers.
     const auto feed = receivers_.find({previous, 0, id});
     if (!binding.has_value() || (feed != receivers_.end() && feed->second.is_busy)) return;
@@ -340,7 +339,8 @@ void Courier::DeliverToKafka(const ReceiverId& id, const Run& run, Feed::Done do
     if (!group.has_value()) return std::move(done)(absl::UnavailableError("the replica closes"));
     stream.feed = parts_.feeds->Open(
         {absl::StrCat(kFeedPrefix, group->history.ToString(), ".", std::get<0>(id).ToString()), stream.topic,
-         TopicId(std::get<0>(id)), absl::StrCat(run.replica->info().topic, "-", run.sender.partition)},
+         TopicId(std::get<0>(id)), absl::StrCat(run.replica->info().topic, "-", run.sender.partition),
+         senders_.at(run.sender).origin.ToString()},
         lane_);
   }
   stream.feed->Append(run.slice.from.count, run.slice.messages, std::move(done));

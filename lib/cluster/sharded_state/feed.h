@@ -39,6 +39,7 @@ class Feeds {
     std::string topic = {};   // Kafka's
     TopicId topic_id = {};    // a namesake gets nothing
     std::string sender = {};  // "accounts-3"
+    std::string origin = {};  // tells it from a deleted namesake
   };
 
   virtual ~Feeds() = default;

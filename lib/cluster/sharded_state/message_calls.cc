@@ -61,11 +61,10 @@ void RepeatLetter(const ReplicaPtr& replica, const quorum::DeadLetter& letter, M
   ProposeMessageRecord(replica, std::move(proposal), std::move(repeated));
 }
 
-std::vector<quorum::MessageRecord> NewBindings(const MetadataImage& image, const PartitionId& sender,
-                                               const std::map<std::string, Uuid>& bound) {
+std::vector<quorum::MessageRecord> NewBindings(const MetadataImage& image, const std::map<std::string, Uuid>& bound) {
   std::vector<quorum::MessageRecord> bindings;
   for (const auto& [name, id] : bound) {
-    if (std::optional<quorum::Binding> binding = NewBinding(image, sender, name, id)) bindings.emplace_back(*binding);
+    if (std::optional<quorum::Binding> binding = NewBinding(image, name, id)) bindings.emplace_back(*binding);
   }
   return bindings;
 }
@@ -89,12 +88,12 @@ void BindAndPause(const ReplicaPtr& replica, requests::Requests& requests, Clock
   const PartitionId id = replica->info().id;
   const quorum::DeliveryPause pause{quorum::DeliveryPause::Step::kBegin, token, id.topic.value()};
   const std::map<std::string, Uuid> bound = replica->messages().BoundRaftTopics();
-  if (NewBindings(*requests.Image(), id, bound).empty()) return ProposeInTurn(replica, {pause}, std::move(done));
-  requests.FreshImage(CallAsNode(clock), [replica, id, pause, bound, done = std::move(done)](
+  if (NewBindings(*requests.Image(), bound).empty()) return ProposeInTurn(replica, {pause}, std::move(done));
+  requests.FreshImage(CallAsNode(clock), [replica, pause, bound, done = std::move(done)](
                                              const absl::StatusOr<requests::FreshImage>& fresh) mutable {
     if (!fresh.ok() || fresh->stale)
       return std::move(done)(MakeError(Reason::kNoLeader, Outcome::kNotApplied, "the controllers don't answer"));
-    std::vector<quorum::MessageRecord> records = NewBindings(*fresh->image, id, bound);
+    std::vector<quorum::MessageRecord> records = NewBindings(*fresh->image, bound);
     records.emplace_back(pause);
     ProposeInTurn(replica, std::move(records), std::move(done));
   });
@@ -102,18 +101,13 @@ void BindAndPause(const ReplicaPtr& replica, requests::Requests& requests, Clock
 
 }  // namespace
 
-std::optional<quorum::Binding> NewBinding(const MetadataImage& image, const PartitionId& sender,
-                                          const std::string& name, const Uuid& previous) {
+std::optional<quorum::Binding> NewBinding(const MetadataImage& image, const std::string& name, const Uuid& previous) {
   const std::optional<TopicInfo> topic = image.FindTopic(name);
   if (!topic.has_value() || topic->id.value() == previous) return std::nullopt;
   const TopicKind kind = image.KindOf(topic->id);
   if (kind != TopicKind::kRaft && kind != TopicKind::kRecords) return std::nullopt;
-  return quorum::Binding{name,
-                         previous,
-                         topic->id.value(),
-                         kind == TopicKind::kRaft ? topic->partition_count : 0,
-                         image.TopicConfigs(topic->id).contains(kRaftRestoreKey),
-                         sender.topic.value()};
+  return quorum::Binding{name, previous, topic->id.value(), kind == TopicKind::kRaft ? topic->partition_count : 0,
+                         image.TopicConfigs(topic->id).contains(kRaftRestoreKey)};
 }
 
 absl::Status AsRefusalOfLeader(const absl::Status& refusal, const Replica& replica, const QuorumNode& node) {

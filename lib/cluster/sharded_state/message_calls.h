@@ -27,8 +27,7 @@ absl::Status AsRefusalOfLeader(const absl::Status& refusal, const Replica& repli
 
 // The record that binds a sender to the topic that `image` has by that name. nullopt if that is `previous`, or can take
 // no messages. With old metadata, a sender would go back to a deleted namesake, so log it only from a fresh image.
-std::optional<quorum::Binding> NewBinding(const MetadataImage& image, const PartitionId& sender,
-                                          const std::string& name, const Uuid& previous);
+std::optional<quorum::Binding> NewBinding(const MetadataImage& image, const std::string& name, const Uuid& previous);
 
 // Runs one of the actions of wire::RaftReplicasRequest from kPauseMessages on, and returns its Count.
 using MessageActionDone = absl::AnyInvocable<void(absl::StatusOr<int64_t>) &&>;

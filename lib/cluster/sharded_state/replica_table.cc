@@ -366,8 +366,8 @@ absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder, boo
   const auto tell_if_leading = [this, leads, id = info.id] {
     if (*leads) TellOfOutbox(id);
   };
-  const auto messages = std::make_shared<quorum::MessageState>(
-      quorum::MessageState::Options{declared->second.sends_to, declared->second.send_queue_bytes, tell_if_leading});
+  const auto messages = std::make_shared<quorum::MessageState>(quorum::MessageState::Options{
+      info.id.topic.value(), declared->second.sends_to, declared->second.send_queue_bytes, tell_if_leading});
   absl::StatusOr<std::unique_ptr<QuorumNode>> node =
       context_.host->OpenGroup(std::move(options), dependencies, assurances,
                                [&messages](QuorumNode& created) { quorum::AttachMessageState(created, messages); });

@@ -45,7 +45,6 @@ void PutRecord(const Binding& binding, std::string* out) {
   Put(binding.id, out);
   AppendLittleEndian(binding.partitions, out);
   AppendLittleEndian(static_cast<uint8_t>(binding.is_restored), out);
-  Put(binding.own_id, out);
 }
 
 void PutRecord(const DeliveryReport& report, std::string* out) {
@@ -119,8 +118,7 @@ std::optional<MessageRecord> TakeRecord(ByteReader* in, size_t followers) {
   }
   if (followers != 0) return std::nullopt;
   if (tag == 1) {
-    const Binding binding{TakeText(in), TakeId(in), TakeId(in), in->Take<int32_t>(), in->Take<uint8_t>() != 0,
-                          TakeId(in)};
+    const Binding binding{TakeText(in), TakeId(in), TakeId(in), in->Take<int32_t>(), in->Take<uint8_t>() != 0};
     if (binding.partitions >= 0 && binding.id != Uuid()) return binding;
   }
   if (tag == 2) return TakeReport(in);

@@ -77,7 +77,6 @@ struct Binding {
   Uuid id = {};
   int32_t partitions = 0;  // 0 for a Kafka topic, which has a single stream
   bool is_restored = false;
-  Uuid own_id = {};
 };
 
 struct DeliveryReport {

@@ -136,7 +136,7 @@ absl::Status MessageState::TakeEffects(const CommittedRecord& record) {
 
 void MessageState::Enqueue(const std::string& topic, MessagePtr message) {
   const size_t bytes = message->key.size() + message->data.size();
-  if (bytes <= kMessageBytesMax) return outbox_.Add(topic, std::move(message));
+  if (bytes <= kMessageBytesMax) return outbox_.Add(options_.topic_id, topic, std::move(message));
   Bury(/*is_incoming=*/false, topic, absl::StrCat("it has ", bytes, " bytes, and the limit is ", kMessageBytesMax),
        std::move(message));
 }
@@ -296,9 +296,11 @@ absl::Status MessageState::CheckTakesMessages() const {
   // would wait for ever.
   const size_t bytes_max = std::max(options_.bytes_max, written_bytes_) + kQueueLimitsForMessages * options_.bytes_max;
   if (bytes < bytes_max && letters_.size() < kDeadLettersMax) return absl::OkStatus();
-  return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                   absl::StrCat("the partition takes no messages while it has ", outbox_.messages(),
-                                " undelivered ones and ", letters_.size(), " dead letters, with ", bytes, " bytes"));
+  return MakeError(
+      Reason::kOverloaded, Outcome::kNotApplied,
+      absl::StrCat("the partition takes no messages while it has ", outbox_.messages(), " undelivered ones and ",
+                   letters_.size(), " dead letters, with ", bytes,
+                   " bytes. If partitions wait for each other, raise send_queue_bytes above ", options_.bytes_max));
 }
 
 MessageState::Summary MessageState::Summarize() const {

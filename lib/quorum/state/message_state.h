@@ -41,6 +41,7 @@ struct DeadLetter {
 class MessageState {
  public:
   struct Options {
+    Uuid topic_id = {};                     // the partition's own
     std::vector<std::string> targets = {};  // DeclaredTopic::sends_to
     size_t bytes_max = 0;                   // DeclaredTopic::send_queue_bytes
     std::function<void()> on_change = {};   // runs on the apply thread, without a lock, while the outbox is in use

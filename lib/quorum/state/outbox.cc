@@ -45,7 +45,9 @@ void Outbox::Count(const OutgoingMessage& message) {
   bytes_ += message.bytes();
 }
 
-void Outbox::Add(const std::string& topic, MessagePtr message) {
+// A backup with a message but no origin would be restored as another sender, and deliver that message again.
+void Outbox::Add(const Uuid& own_id, const std::string& topic, MessagePtr message) {
+  if (origin_ == Uuid()) origin_ = own_id;
   Count(*message);
   targets_[topic].Push(std::move(message));
 }
@@ -54,7 +56,6 @@ void Outbox::Add(const std::string& topic, MessagePtr message) {
 void Outbox::Bind(const Binding& binding) {
   const auto found = targets_.find(binding.topic);
   if (found == targets_.end() || found->second.id != binding.previous || binding.id == binding.previous) return;
-  if (origin_ == Uuid()) origin_ = binding.own_id;
   Target& target = found->second;
   if (binding.is_restored && binding.partitions > 0 && binding.partitions == target.partitions) {
     target.id = binding.id;

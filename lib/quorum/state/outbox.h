@@ -58,7 +58,7 @@ struct OutboxTarget {
 
 class Outbox {
  public:
-  void Add(const std::string& topic, MessagePtr message);
+  void Add(const Uuid& own_id, const std::string& topic, MessagePtr message);
   void Bind(const Binding& binding);
   // Returns the message that the entry rejects, if any.
   MessagePtr Note(const DeliveryReport::Entry& entry);

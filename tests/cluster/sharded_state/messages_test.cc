@@ -143,22 +143,26 @@ struct Shop {
         kMessagesPatience);
     REQUIRE(status == absl::OkStatus());
   }
-  // The values of a Kafka topic's only partition, once the last is `last`.
-  [[nodiscard]] std::vector<std::string> ReadFeed(const std::string& last) const {
+  // The values of a Kafka topic's only partition, or those of a header, once the last record has the value `last`.
+  [[nodiscard]] std::vector<std::string> ReadFeed(const std::string& last, absl::string_view header = {}) const {
     const auto consumer = Consumer::Create(member().node(), {}).value();
     REQUIRE(consumer->Assign({{"feed", 0}}, ReadFrom::Beginning()).ok());
     std::vector<std::string> values;
+    std::vector<std::string> headers;
     const auto has_last = [&] {
       for (const auto& [partition, fetched] : consumer->Poll(absl::Milliseconds(50)).value_or(Consumer::Polled())) {
         for (const ConsumerRecord& record : fetched.records) {
           values.emplace_back(*record.value);
           CHECK(record.headers.back().key == "quorate.number");
+          for (const auto& each : record.headers) {
+            if (each.key == header) headers.emplace_back(*each.value);
+          }
         }
       }
       return !values.empty() && values.back() == last;
     };
     REQUIRE(testing::WaitUntil(has_last, kMessagesPatience));
-    return values;
+    return header.empty() ? values : headers;
   }
 
   testing::TempDir backup;
@@ -269,6 +273,45 @@ TEST_CASE_METHOD(Shop, "A second restore doesn't take a topic of the first for d
   Restore("orders");
   Send("c");
   AwaitStock("ac");
+}
+
+TEST_CASE("A joint restore takes no topic for done that somebody has created meanwhile", "[messages]") {
+  const Shop shop({RelayTopic("orders", {"stock"}), RelayTopic("stock", {"index"}), RelayTopic("index")});
+  shop.Send("a", "stock");
+  REQUIRE(shop.Write("stock", "index k b") == absl::OkStatus());
+  REQUIRE(BackUpTopic(*shop.admin, "orders", shop.backup / "1").ok());
+  for (const std::string topic : {"orders", "stock", "index"}) shop.Delete(topic);
+  absl::Status restored;
+  std::thread restore([&] { restored = RestoreTopic(*shop.admin, "orders", shop.backup / "1").status(); });
+  CHECK(testing::WaitUntil([&] { return DescribeRaftPartitions(*shop.admin, "stock").ok(); }, kMessagesPatience));
+  const bool is_created = shop.cluster->CreateTopic({.name = "index", .partitions = 2, .replication_factor = 1}).ok();
+  restore.join();
+  CHECK(restored.ok() != is_created);
+}
+
+TEST_CASE_METHOD(Shop, "A restored sender doesn't repeat first messages that had waited for their topic",
+                 "[messages]") {
+  Delete("stock");
+  Send("a");
+  REQUIRE(BackUpTopic(*admin, "orders", backup / "1").ok());
+  Create({.name = "stock", .partitions = 2, .replication_factor = 1});
+  AwaitStock("a");
+  Delete("orders");
+  Restore("orders");
+  AwaitCount("orders", &RaftReplicaDescription::queued_messages, 0);
+  CHECK(Stock() == "a");
+}
+
+TEST_CASE("A feed's records tell a sender from its deleted namesake", "[messages]") {
+  Shop shop({RelayTopic("orders", {"feed"}), {.name = "feed", .partitions = 1, .kind = TopicKind::kRecords}});
+  shop.Send("a", "feed");
+  shop.AwaitCount("orders", &RaftReplicaDescription::queued_messages, 0);
+  shop.Delete("orders");
+  shop.Create({.name = "orders", .partitions = 2, .replication_factor = 1});
+  shop.Send("b", "feed");
+  const std::vector<std::string> origins = shop.ReadFeed("k b", "quorate.origin");
+  REQUIRE(origins.size() == 2);
+  CHECK(origins[0] != origins[1]);
 }
 
 TEST_CASE("A sender's backup isn't restored under another name", "[messages]") {

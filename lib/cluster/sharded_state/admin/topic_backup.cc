@@ -395,6 +395,12 @@ absl::StatusOr<TopicBackupInfo> RestoreOne(AdminClient& admin, const std::string
                    "delete the topic first, and pass a --replication-factor that the running instances can hold"));
 }
 
+bool IsRestored(AdminClient& admin, const BackupIndex& index) {
+  absl::StatusOr<TopicDescription> topic = DescribeRaftTopic(admin, index.info.topic);
+  return topic.ok() && topic->configs[std::string(kRaftRestoreKey)] == index.mark &&
+         std::ranges::count(topic->partitions, 0, &PartitionDescription::leader_epoch) == 0;
+}
+
 // A restored topic would exchange messages with the one that is to be replaced, so all must be gone before the first.
 // `topic` is created first and filled last. So without it, a companion from this backup is no rest of an interrupted
 // restore, and may have newer writes.
@@ -410,12 +416,13 @@ absl::Status BeginJointRestore(AdminClient& admin, const std::string& topic, con
                             " exists. The backup has several topics that send to each other: delete them all first "
                             "with quorate topics --delete, or restore one with --alone");
   }
-  return CreateOrResume(admin, topic, index, options).status();
-}
-
-bool IsRestored(AdminClient& admin, const BackupIndex& index) {
-  const absl::StatusOr<TopicDescription> topic = DescribeRaftTopic(admin, index.info.topic);
-  return topic.ok() && std::ranges::count(topic->partitions, 0, &PartitionDescription::leader_epoch) == 0;
+  absl::Status created = CreateOrResume(admin, topic, index, options).status();
+  // While a name is free, health advises to create that topic empty.
+  for (const BackupIndex& companion : index.companions) {
+    if (created.ok() && !IsRestored(admin, companion))
+      created = CreateOrResume(admin, companion.info.topic, companion, options).status();
+  }
+  return created;
 }
 
 }  // namespace
