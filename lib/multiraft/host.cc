@@ -415,9 +415,10 @@ void Host::OnInvitation(const Envelope& envelope, const std::shared_ptr<GroupPor
                     {EnvelopeKind::kApplied, envelope.generation, {envelope.sender.cluster_id, {options_.id}}}, {}));
     return Join(envelope, Definition::Origin::kObserver);
   }
-  port->Search(inviter);
   work_.Post([port, inviter] {
     const std::optional<QuorumDescription> own = port->Describe();
+    // A move invites at each of its steps. A replica that is fetching from the inviter needs no announcement.
+    if (!own.has_value() || own->leader != inviter || port->asleep()) port->Search(inviter);
     if (own.has_value() && own->fault.ok()) port->SendNote(inviter, EnvelopeKind::kApplied, *own);
   });
 }

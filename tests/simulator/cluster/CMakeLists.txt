@@ -47,7 +47,7 @@ cluster_simulator_test(_timers 1,2 3..8 --timers --twice)
 # Each of these recovers a partition without data, whose log begins without a level, and so without a time.
 cluster_simulator_test(_timers_without_time 23,141,187 "" --timers)
 # In seed 49, pins give one instance more than its share of the leaders, which the balancer must leave there.
-cluster_simulator_test(_messages 2..6,49 7..48 --messages)
+cluster_simulator_test(_messages 2..6,49 7..48,234 --messages)
 cluster_simulator_test(_messages_determinism 1 "" --messages --twice)
 cluster_simulator_test(_operator 2..5 6..30 --operator)
 cluster_simulator_test(_operator_determinism 1 "" --operator --twice)
