@@ -21,7 +21,6 @@
 # dependencies. They link and run nothing:
 #
 #   macos, freebsd, i386   macOS on arm64, FreeBSD on x86-64, and Linux on 32 bits
-#   platforms              for all three, only the libraries that make system calls
 #
 # These ways stand alone too. They make a bare system, and need root:
 #
@@ -45,7 +44,7 @@ fail() {
 }
 has() { [[ +$ways+ == *+$1+* ]]; }
 way='(installed|fetchcontent|conan|shared|posix|conda|aarch64|musl)'
-system='(macos|freebsd|i386|platforms|debian12|debian13|unprivileged|workflow|packages)'
+system='(macos|freebsd|i386|debian12|debian13|unprivileged|workflow|packages)'
 [[ $ways =~ ^($way(\+$way)*|$system)$ && $linked =~ ^(quorum|member|service|cluster|node)$ ]] ||
   fail "usage: $0 WAY[+WAY...] [quorum|member|service|cluster|node]; WAY is $way, or alone $system"
 if has conan && [[ ! $ways =~ ^(conan|conan\+shared|shared\+conan)$ ]]; then fail "conan combines only with shared"; fi
@@ -79,10 +78,6 @@ if [[ $ways =~ ^$system$ ]]; then
     macos | freebsd | i386)
       setup_packages build
       compile_for "$ways"
-      ;;
-    platforms)
-      setup_packages build
-      for other in macos freebsd i386; do compile_for "$other" quorate_{system,storage,net,io}; done
       ;;
     debian12) check_debian bookworm ;;
     debian13) check_debian trixie ;;

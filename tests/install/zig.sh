@@ -46,7 +46,7 @@ link_dependencies() {
   echo "include($1/lib/$machine/cmake/absl/abslConfig.cmake)" >"$1/lib/cmake/absl/abslConfig.cmake"
 }
 
-# compile_for SYSTEM [TARGET…]: configures quorate as a user of that system would, and compiles the targets, or all.
+# compile_for SYSTEM: configures quorate as a user of that system would, and compiles it.
 compile_for() {
   local folder=$top/compiled-$1 options
   local prefix=$folder/prefix sqlite=$folder/prefix
@@ -76,8 +76,7 @@ compile_for() {
   if [[ $1 == macos ]] && grep -E -- '-fuse-ld|-Wl,--|ORIGIN' "$folder/build/build.ninja"; then
     fail "the build for macOS has flags of the GNU linker"
   fi
-  (($# > 1)) || set -- "$1" quorate_{member,multiraft,testing,sqlite} all
-  step "compiling ${*:2} for $1" cmake --build "$folder/build" --target "${@:2}" -- -k 0
+  step "compiling for $1" cmake --build "$folder/build" --target quorate_{member,multiraft,testing,sqlite} all -- -k 0
 }
 
 # Debian's Abseil needs glibc and libstdc++, so the application vendors Debian's sources of it.
