@@ -60,8 +60,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, seeds, sanitizers, upgrades, outside, chart, runtimes, posix, ports, workflow, debian12, debian13,
-               unprivileged, aarch64]
+        part: [tests, tidy, seeds, sanitizers, upgrades, outside, chart, runtimes, posix, ports, workflow, debian12,
+               debian13, unprivileged, aarch64]
     container:
       image: debian:12
       options: --init --privileged -v /dev:/dev

@@ -74,11 +74,17 @@ def generate_headers(build: Path) -> None:
         subprocess.run(["ninja", "--quiet", "-C", str(build), *headers], check=True)
 
 
-def added_since(commit: str) -> set[Path]:
-    """Returns the C++ files that were added after `commit`."""
-    command = ["git", "-C", str(ROOT), "diff", "--name-only", "--diff-filter=A", commit, "--", "*.cc", "*.h"]
+def files_since(commit: str, changes: str) -> set[Path]:
+    """Returns the C++ files with such changes after `commit`, in the letters of git's --diff-filter."""
+    command = ["git", "-C", str(ROOT), "diff", "--name-only", f"--diff-filter={changes}", commit, "--", "*.cc", "*.h"]
     names = subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
     return {ROOT / name for name in names}
+
+
+def units_with(files: set[Path], units: list[Unit]) -> list[Unit]:
+    """clang-tidy sees a header only through a source file, so all sources in the header's folder count."""
+    folders = {path.parent for path in files if path.suffix == ".h"}
+    return [unit for unit in units if any(path in files or path.parent in folders for path in unit.sources)]
 
 
 def llvm_headers() -> Path:
@@ -110,6 +116,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="such as build/release")
     parser.add_argument("--since", metavar="COMMIT", help="only the files that were added after this commit")
+    parser.add_argument("--passed-at", metavar="COMMIT", help="skip the units that haven't changed since this commit")
     arguments = parser.parse_args()
     generate_headers(arguments.build)
     units = units_of(arguments.build)
@@ -118,11 +125,11 @@ def main() -> int:
         options += [f"--load={plugin}", "--checks=quorate-skip-system-headers"]
         units.append(Unit(PLUGIN_SOURCE, [PLUGIN_SOURCE], ["-std=c++17", f"-isystem{llvm_headers()}"]))
     if arguments.since is not None:
-        added = added_since(arguments.since)
-        # clang-tidy sees a new header only through a source file, so check all sources in the header's folder.
-        folders = {path.parent for path in added if path.suffix == ".h"}
-        units = [unit for unit in units if any(path in added or path.parent in folders for path in unit.sources)]
+        added = files_since(arguments.since, "A")
+        units = units_with(added, units)
         options.append("--line-filter=" + json.dumps([{"name": str(path.relative_to(ROOT))} for path in added]))
+    if arguments.passed_at is not None:
+        units = units_with(files_since(arguments.passed_at, "AMR"), units)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         passed = sum(pool.map(lambda unit: passes(unit, options), units))
     print(f"clang-tidy: {passed} of {len(units)} translation units pass")
