@@ -472,7 +472,8 @@ void Engine::Flush() {
     level_gate_.AfterEvents();
     healer_.AfterEvents();
     calls_.ExpireCalls();
-    feed_.FeedSink(/*is_awaited=*/write_path_.has_writes() || !calls_.reads().NextDeadline().is_infinite());
+    feed_.FeedSink(/*is_awaited=*/write_path_.has_writes() || !calls_.reads().NextDeadline().is_infinite(),
+                   /*is_behind=*/catch_up_.LastingLag() > kCaughtUpLag);
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
     calls_.admission().AfterEvents(feed_.reached(), lag_.awaited(), lag_.share());
     UpdateLeadership();

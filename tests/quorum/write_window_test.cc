@@ -86,6 +86,19 @@ TEST_CASE("M-175: the batches of stuck groups leave a host's window to the other
   CHECK(window.Read(clock.Now()).room.records == room.records - 1);
 }
 
+TEST_CASE("M-74: a host's pause ends when its leaders no longer wait for anybody", "[quorum][window]") {
+  const bool is_still_awaited = GENERATE(false, true);
+  testing::ManualClock clock;
+  testing::ManualExecutor apply(&clock);
+  SharedWindow window(&clock, &apply, /*apply_threads=*/1, [] {});
+  window.EngageThrottle(clock.Now(), kLeastShare);
+  window.NoteWork(clock.Now(), absl::Seconds(1), /*leads=*/true);
+  CHECK(window.Read(clock.Now()).throttled_until > clock.Now());
+  apply.RunFor(absl::Milliseconds(300));
+  if (is_still_awaited) window.EngageThrottle(clock.Now(), kLeastShare);
+  CHECK((window.Read(clock.Now()).throttled_until > clock.Now()) == is_still_awaited);
+}
+
 // Only the test runs the apply thread's tasks.
 struct OwnApplyThread final : ExecutorFactory {
   std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {

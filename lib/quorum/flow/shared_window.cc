@@ -19,7 +19,7 @@ SharedWindow::State SharedWindow::Read(Instant now) {
           .records_per_turn = limit.records / apply_threads_,
           .is_half_empty = (limit - open_ - open_).is_positive(),
           .seconds_needed = open_.records == 0 ? 0 : records_.SecondsNeeded(open_.records + 1),
-          .throttled_until = std::min(for_all_.until(), for_leaders_.until())};
+          .throttled_until = std::min({for_all_.until(), for_leaders_.until(), awaited_until_.load()})};
 }
 
 SharedWindow::Ticket SharedWindow::OnAppend(Instant now, WriteLoad batch) {

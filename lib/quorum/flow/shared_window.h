@@ -63,7 +63,9 @@ class SharedWindow {
   // A follower's threads serve all its groups, so one leader's throttle wouldn't help it. This one lasts for a second.
   void EngageThrottle(Instant now, double share) {
     engaged_until_.store(now + kCaughtUpLag, std::memory_order_relaxed);
-    if (share < kThrottledShare) tight_until_.store(now + kCaughtUpLag / 4, std::memory_order_relaxed);
+    const Instant next_note_by = now + kCaughtUpLag / 4;
+    awaited_until_.store(next_note_by, std::memory_order_relaxed);
+    if (share < kThrottledShare) tight_until_.store(next_note_by, std::memory_order_relaxed);
   }
   // One of the threads has just ended `work`, for a group that this host leads or follows.
   void NoteWork(Instant now, absl::Duration work, bool leads);
@@ -84,7 +86,8 @@ class SharedWindow {
   std::atomic<bool> is_probing_{false};
   std::atomic<int64_t> thread_wait_ns_{0};
   std::atomic<Instant> engaged_until_{Instant()};
-  std::atomic<Instant> tight_until_{Instant()};  // with kLeastShare
+  std::atomic<Instant> awaited_until_{Instant()};  // a longer pause would go on after the followers have caught up
+  std::atomic<Instant> tight_until_{Instant()};    // with kLeastShare
   std::atomic<Instant> contended_until_{Instant()};
   Mutex mutex_;
   WriteWindow records_ QUORATE_GUARDED_BY(mutex_){kInitialWindow.records, /*has_fixed_cost=*/false};

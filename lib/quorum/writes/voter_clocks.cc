@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "quorate/limits.h"
@@ -39,7 +40,14 @@ std::optional<absl::Time> VoterClocks::Median(absl::Time own) const {
   return clocks[majority - 1];
 }
 
-bool VoterClocks::HoldsRecords() const { return !Median(absl::InfinitePast()).has_value(); }
+bool VoterClocks::HoldsRecords() const {
+  const std::vector<Voter>& voters = context_.core->voters();
+  size_t unknown = raft::MajorityOf(voters.size()) - 1;
+  for (auto voter = voters.begin(); unknown > 0 && voter != voters.end(); ++voter) {
+    if (voter->key.id != context_.options.self.id && readings_.ClockOf(voter->key.id).has_value()) --unknown;
+  }
+  return unknown > 0;
+}
 
 int64_t VoterClocks::StampMs() const {
   const absl::Time own = context_.dependencies.clock->WallNow();

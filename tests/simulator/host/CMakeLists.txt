@@ -48,11 +48,14 @@ add_test(NAME host_simulator_import_on_many_groups COMMAND quorate-host-sim --wo
 add_test(NAME host_simulator_draining_queue COMMAND quorate-host-sim --uneven-load --first 10)
 add_test(NAME host_simulator_least_share COMMAND quorate-host-sim --uneven-load --first 95)
 add_test(NAME host_simulator_new_leaders_lag COMMAND quorate-host-sim --uneven-load --first 226)
+add_test(NAME host_simulator_needless_pause COMMAND quorate-host-sim --uneven-load --first 215)
+add_test(NAME host_simulator_leader_among_laggards COMMAND quorate-host-sim --uneven-load --first 553)
 add_test(NAME host_simulator_end_of_rest COMMAND quorate-host-sim --uneven-load --first 42190)
 add_test(NAME host_simulator_wait_for_threads COMMAND quorate-host-sim --uneven-load --first 1006 --last 1007)
 add_test(NAME host_simulator_late_hand_over COMMAND quorate-host-sim --load --first 1173)
 add_test(NAME host_simulator_refused_opening COMMAND quorate-host-sim --large-load --first 30055)
 set(loads host_simulator_least_share host_simulator_new_leaders_lag
+  host_simulator_needless_pause host_simulator_leader_among_laggards
   host_simulator_load host_simulator_uneven host_simulator_mixed host_simulator_slow_disks
   host_simulator_long_restart host_simulator_end_of_rest host_simulator_wait_for_threads host_simulator_late_hand_over
   host_simulator_refused_opening host_simulator_workloads host_simulator_last_lag_note host_simulator_slower_host
