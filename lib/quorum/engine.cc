@@ -20,6 +20,7 @@
 #include "quorum/admin/recovery/new_quorum.h"
 #include "quorum/admin/versions/voter_programs.h"
 #include "quorum/context/engine_context.h"
+#include "quorum/flow/shared_window.h"
 #include "quorum/guarded.h"
 #include "quorum/log/directory_watch.h"
 #include "quorum/recover.h"
@@ -473,7 +474,7 @@ void Engine::Flush() {
     healer_.AfterEvents();
     calls_.ExpireCalls();
     feed_.FeedSink(/*is_awaited=*/write_path_.has_writes() || !calls_.reads().NextDeadline().is_infinite(),
-                   /*is_behind=*/catch_up_.LastingLag() > kCaughtUpLag);
+                   YieldsThread());
     context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
     calls_.admission().AfterEvents(feed_.reached(), lag_.awaited(), lag_.share());
     UpdateLeadership();
@@ -495,6 +496,14 @@ void Engine::Flush() {
   if (!context_.stopped) ArmTimer();
   LetWritesWait();
   if (context_.tenancy.sharing().memory) ReportToHost();
+}
+
+// The followers that have fallen behind on a slow host would starve the groups that it leads, and only those have
+// callers. Without such groups, yielding would only let the followers that have caught up hold the others back.
+bool Engine::YieldsThread() const {
+  if (catch_up_.LastingLag() <= kCaughtUpLag || context_.core->role() == ReplicaRole::kLeader) return false;
+  SharedWindow* const shared = context_.tenancy.shared_window();
+  return shared != nullptr && shared->HasOpenBatches();
 }
 
 void Engine::HandOverIfSlow() {

@@ -235,6 +235,7 @@ class Engine final {
   [[gnu::cold]] void HaltBroken(absl::Status broken);
   raft::Effects TakeEffects();  // and shows them to the observer
   void PerformEffects(raft::Effects&& effects);
+  [[nodiscard]] bool YieldsThread() const;
   void HandOverIfSlow();
   void StepWrites();
   [[nodiscard]] Instant WritesDeadline() const {

@@ -49,6 +49,10 @@ class SharedWindow {
   // Call it a few times a second.
   void Tick();
 
+  [[nodiscard]] bool HasOpenBatches() {
+    const MutexLock lock(mutex_);
+    return open_.records > 0;
+  }
   // Whether a probe has lately had to wait for a thread.
   [[nodiscard]] bool IsContended(Instant now) const { return now < contended_until_.load(std::memory_order_relaxed); }
 

@@ -42,15 +42,12 @@ bool CommitFeed::MayRest() const {
          context_.Now() < handed_out_at_ + kSinkRest;
 }
 
-void CommitFeed::FeedSink(bool is_awaited, bool is_behind) {
+void CommitFeed::FeedSink(bool is_awaited, bool yields) {
   const bool rests = spares_wake_ups_ && !is_awaited && !replays_ && MayRest();
   // The next message ends a rest. A timer that came as early would be set anew for each chunk.
   rest_ends_at_ = rests ? handed_out_at_ + 2 * kSinkRest : Instant::Infinite();
   if (rests) return;
   if (replays_ && !reading_committed_ && chunks_in_flight_ == 0) EndReplay();
-  // A group keeps its host's thread for all its chunks. Those that the host leads have callers, and must get their
-  // turn.
-  const bool yields = is_behind && context_.tenancy.sharing().threads && context_.core->role() != ReplicaRole::kLeader;
   const int chunks_max = yields ? 1 : kChunksInFlight;
   while (context_.fault.ok() && chunks_in_flight_ < chunks_max && !reading_committed_ && !loading_ &&
          handed_out_ < context_.core->high_watermark() && context_.core->high_watermark() != high_watermark_in_batch_) {

@@ -39,8 +39,8 @@ class CommitFeed {
   // For a sink that wakes a thread for each chunk. In a row of small commits, a follower then passes several at once.
   void SpareWakeUps() { spares_wake_ups_ = true; }
   // `is_awaited`: a write or a read at this member waits for the state machine.
-  // `is_behind`: committed records have lately waited for longer than a replica that is caught up lets them.
-  void FeedSink(bool is_awaited, bool is_behind);
+  // `yields`: the sink gets one chunk at a time, because it keeps its thread for all that it has.
+  void FeedSink(bool is_awaited, bool yields);
   [[nodiscard]] Instant NextDeadline() const { return std::min(ApplyStallDeadline(), rest_ends_at_); }
   void Applied(Offset end);
   // The sink has finished a part of its work, such as one file of a checkpoint.
