@@ -163,7 +163,7 @@ absl::Status SqliteStateMachine::ConnectSqlite() {
     return absl::InvalidArgumentError(
         "SQLite: this program has no migrations, so it may keep state in fields, which no rollback undoes. Keep all "
         "state in the database, and add a first migration, which may be empty: .migrations = {\"\"} "
-        "(docs/manual/reference/upgrades.md)");
+        "(docs/manual/upgrade.md)");
   }
   if (sqlite_options_.baseline < 0 || sqlite_options_.baseline > std::ssize(sqlite_options_.migrations)) {
     return absl::InvalidArgumentError("SQLite: SqliteOptions::baseline must be from 0 to the number of migrations");
