@@ -1,16 +1,30 @@
 // File: quorate/disk_state_machine.h
 //
-// A state machine whose state is a database, such as SQLite or RocksDB (docs/manual/state-on-disk.md).
+// A state machine whose state is a database, such as SQLite or RocksDB (docs/manual/databases.md).
 //
 // The database stores the library's note together with the data, so a restart applies only the records that it lacks.
 // The log is trimmed after a Sync, without a copy of the database. A copy, the checkpoint, is made only for a member
-// that can't catch up from the log.
+// that can't catch up from the log. The node still calls such a Sync a snapshot, and logs `event=snapshot_taken`.
 //
 //   options.disk_state_machine = &database;   // QuorumMemberOptions or QuorumDependencies, instead of state_machine
 //
 // Calls come from one thread at a time, and may block. An error or an exception halts the node, except in Checkpoint,
 // ProbeDatabaseFiles, CheckRoomForMigration and the digests, and for an exception from TryRecords.
+// One Apply and one Commit take all records that wait, so commits grow with the load. Sync, Checkpoint and Install
+// never come between an Apply and its Commit.
 // quorate/testing/disk_state_machine_conformance.h tests an implementation.
+//
+// A running service moves from a plain StateMachine to a database in two releases:
+// 1. Derive from DiskStateMachine, and keep CaptureSnapshot and LoadSnapshot, with their old format. LoadSnapshot now
+//    fills the database; with SQLite, it calls Begin first. Restart the nodes one by one. Each fills its database
+//    from its snapshot and its log.
+// 2. Once all nodes, including observers, run that release, roll out one whose CaptureSnapshot returns null. The
+//    nodes then use checkpoints. Each keeps its two newest snapshots, and may still have to load an old one. So keep
+//    LoadSnapshot until every node has logged `event=snapshot_taken` twice under the second release.
+//
+// After step 2, the snapshots no longer contain the state, and a plain StateMachine halts on them. To go back, first
+// roll out a release whose CaptureSnapshot returns a source again. Then write a record, and call TakeSnapshot on each
+// node.
 #ifndef QUORATE_DISK_STATE_MACHINE_H_
 #define QUORATE_DISK_STATE_MACHINE_H_
 
@@ -40,6 +54,14 @@ struct OpenedDatabase {
 };
 
 // What this program brings to its database (docs/manual/second-release.md).
+// For migrations in a class of your own, override DescribeDatabaseProgram, CheckRoomForMigration and
+// ApplyLoggedMigration. While a migration is due and can't run yet, the leader logs `event=migration_waits` with the
+// cause.
+//
+// A new or restored quorum runs its migrations first. Until then it takes no write and no read, and isn't ready; the
+// error of WaitUntilReady names a migration that has failed. It waits five seconds for a voter that is down, and then
+// needs only a majority. The host of a new group must also have heard from all hosts. If a voter lacks some of the
+// migrations, or holds them with QuorumOptions::migrations_max, the quorum runs the earlier ones, and then serves.
 struct DatabaseProgram {
   std::vector<std::string> migrations = {};  // changes of the schema, oldest first; a later release only adds to them
   std::string release = {};                  // such as "SQLite 3.40.1"; health notes a voter that has another
@@ -92,6 +114,8 @@ class DiskStateMachine : public StateMachine {
   // because Apply follows. Call `done` once, now or later and on any thread, when the files are complete. An error
   // costs only this checkpoint. Only one is made at a time. The files must not change afterwards, because they are sent
   // where they lie.
+  // The sender needs free space for what this call writes. The receiver needs it for one copy beside its old database,
+  // and for another if Install copies.
   virtual void Checkpoint(const std::string& directory, Done done) = 0;
 
   // Replaces the database by another member's checkpoint, atomically and durably. The files in `directory` are verified
@@ -129,10 +153,11 @@ class DiskStateMachine : public StateMachine {
     return absl::UnimplementedError("this program has no migrations: run a newer one");
   }
 
-  // ---- Trials (docs/manual/reference/state-on-disk.md#trials). A wrapper must forward all of these, or none. ----
+  // ---- Trials. A wrapper must forward all of these, or none, and must do the same on all nodes. ----
 
   // If true, a leader runs each proposal before it logs it, and the node calls the methods below. Asked once, by
-  // QuorumNode::Create.
+  // QuorumNode::Create. Only a database that can undo its changes completely may return true.
+  // quorate/sqlite_state_machine.h has the limits of a trial.
   [[nodiscard]] virtual bool has_trials() const { return false; }
   // As Apply, for the records of one proposal that isn't in the log yet. A trial is one or more of these calls. It ends
   // with UndoTrial, or with the Commit of its records, which then get no Apply. Nothing reads the state meanwhile.

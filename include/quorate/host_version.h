@@ -22,6 +22,12 @@
 // version 0. The leader notes the agreed version in the log, where it stands in for members that are down after a
 // restart. The log also keeps the highest version that a proposal has named, and a program below it stops. So name the
 // version in either case. docs/manual/second-release.md has the whole procedure.
+//
+// If the old records can express the same change, a refused write may fall back to them. Do so only if ReasonOf is
+// kUnsupportedVersion and OutcomeOf is kNotApplied.
+//
+// A voter that is down counts with the version that it last told this process, or else with the one in the log, or else
+// with 0. So a dead voter can hold a new version up, even one that you have updated. Start it, or remove it.
 #ifndef QUORATE_HOST_VERSION_H_
 #define QUORATE_HOST_VERSION_H_
 

@@ -1,6 +1,6 @@
 // File: quorate/rocksdb_state_machine.h
 //
-// RocksDB as a DiskStateMachine. The application writes only ApplyRecord (docs/manual/state-on-disk.md):
+// RocksDB as a DiskStateMachine. The application writes only ApplyRecord (docs/manual/databases.md):
 //
 //   struct Words : quorate::RocksDbStateMachine {
 //     Words() : RocksDbStateMachine("/var/lib/words") {}
@@ -9,6 +9,11 @@
 //
 // Link quorate::rocksdb. Call the methods only on the apply thread: in ApplyRecord, a read, a query or a digest.
 // Other threads read through a View.
+//
+// Nodes may move to another release of RocksDB one at a time. Tables that were written without this adapter, or by
+// quorate 1.1 with RocksDB 9 or later, keep their newer format until a compaction rewrites them. A node opens a
+// checkpoint and all its tables before that replaces anything. If it can't, it keeps its database, and halts with both
+// releases and RocksDB's error. Start it with the others' RocksDB and options.
 #ifndef QUORATE_ROCKSDB_STATE_MACHINE_H_
 #define QUORATE_ROCKSDB_STATE_MACHINE_H_
 
@@ -36,8 +41,21 @@ namespace quorate {
 class RocksDbStateMachine : public DiskStateMachine {
  public:
   // It owns the folders "db", "db.partial" and "db.installed" in `directory`. The data are in "db". Checkpoints are
-  // hard links if the member's checkpoint directory is on the same file system. The manual lists the few `options` that
-  // it overrides. `families` has the options of further column families, where RocksDB's defaults won't do.
+  // hard links if the member's checkpoint directory is on the same file system.
+  //
+  // `families` has the options of further column families. A family with a comparator or a merge operator of your own
+  // needs an entry. Without one, a new family gets RocksDB's defaults, and an existing one keeps its options.
+  //
+  // The adapter overrides these `options`:
+  // * atomic_flush is on, and enable_pipelined_write and avoid_flush_during_recovery are off, because the tables alone
+  //   must show one commit, with its note.
+  // * wal_recovery_mode, paranoid_checks and best_efforts_recovery have RocksDB's defaults, because a recovery must not
+  //   pass over a commit.
+  // * allow_mmap_writes and recycle_log_file_num are off, because the adapter syncs and hard-links write-ahead logs.
+  // * The format_version of block-based tables is at most 5 in every family, because nodes exchange their tables.
+  // * allow_fallocate is off, because the space for one write-ahead log would exceed the disk's reserve.
+  // * create_if_missing and create_missing_column_families are on, and error_if_exists is off.
+  // * wal_dir, db_paths and cf_paths are refused, because Install replaces one folder.
   explicit RocksDbStateMachine(const std::string& directory);
   RocksDbStateMachine(const std::string& directory, const rocksdb::Options& options);
   RocksDbStateMachine(const std::string& directory, const rocksdb::Options& options,
@@ -82,7 +100,8 @@ class RocksDbStateMachine : public DiskStateMachine {
   absl::StatusOr<std::string> DigestForComparison() override;
   // DigestFromView, unless you override DigestForComparison.
   absl::StatusOr<DeferredAnswer> CaptureDigestForComparison() override;
-  // False if compactions change the data.
+  // False if compactions change the data, as a compaction filter and FIFO compaction do. ApplyRecord must then not
+  // depend on data that may be dropped, and there is no digest unless you override DigestForComparison.
   [[nodiscard]] bool has_database_digest() const override;
   absl::StatusOr<DeferredAnswer> CaptureDatabaseDigest() override { return DigestFromView(); }
 
@@ -95,8 +114,11 @@ class RocksDbStateMachine : public DiskStateMachine {
   absl::Status Delete(absl::string_view key);
   // Deletes the keys from `first` up to, but without, `end`, in the family's order. It reads and deletes up to 1,000
   // keys singly, and writes one range tombstone for more.
+  // Later reads of the same record see the deletion. With a row_cache, with inplace_update_support, or with tables that
+  // aren't block-based, it deletes all keys singly. Such keys slow later scans and range deletions down until a
+  // compaction drops them. So if you use the keys as a queue, remember its head, and begin there.
   absl::Status DeleteRange(absl::string_view first, absl::string_view end);
-  // The same in any column family. Its first key creates it.
+  // The same in any column family. Its first key creates it. All families commit together.
   absl::Status PutIn(absl::string_view family, absl::string_view key, absl::string_view value);
   absl::Status DeleteIn(absl::string_view family, absl::string_view key);
   absl::Status DeleteRangeIn(absl::string_view family, absl::string_view first, absl::string_view end);

@@ -1,6 +1,6 @@
 // File: quorate/rocksdb_view.h
 //
-// One committed state of a RocksDbStateMachine, for long reads beside Apply (docs/manual/reads-beside-apply.md):
+// One committed state of a RocksDbStateMachine, for long reads beside Apply (docs/manual/databases.md):
 //
 //   absl::StatusOr<quorate::RocksDbView> view = member.Read([&] { return database.View(); });
 //   if (view.ok()) status = view->Scan("", print);   // on this thread, while writes go on
@@ -10,6 +10,10 @@
 //   kNotCaughtUp   another member's checkpoint replaces the database
 //   kDiskFull      the disk has reached its reserve
 //   kShuttingDown  the node stops, or the state machine is destroyed. A view may outlive both
+//
+// A view keeps working through writes, snapshots, backups and checkpoints. A compaction filter and FIFO compaction drop
+// data even if a view shows them. RocksDB's inplace_update_support rules out views, and also ScanBackward outside of
+// them.
 //
 // Link quorate::rocksdb. Thread-safe. ApplyRecord must not use a view.
 #ifndef QUORATE_ROCKSDB_VIEW_H_

@@ -1,6 +1,6 @@
 // File: quorate/sqlite_view.h
 //
-// One committed state of a SqliteStateMachine, for long reads beside Apply (docs/manual/reads-beside-apply.md):
+// One committed state of a SqliteStateMachine, for long reads beside Apply (docs/manual/databases.md):
 //
 //   absl::StatusOr<quorate::SqliteView> view = member.Read([&] { return database.View(); });
 //   if (view.ok()) rows = view->RunSql("SELECT sum(cents) FROM accounts");   // on this thread, while writes go on
@@ -12,7 +12,11 @@
 //   kDiskFull      the disk has reached its reserve, or that log has taken a third of its free space
 //   kShuttingDown  the node stops, or the state machine is destroyed. A view may outlive both
 //
-// Link quorate::sqlite. Thread-safe; calls on one view take turns. ApplyRecord must not use a view.
+// A view keeps working through writes, snapshots, backups, checkpoints and migrations. It can't write, attach a
+// database or set a pragma, and its date functions are SQLite's own.
+//
+// Link quorate::sqlite. Thread-safe; calls on one view take turns, so take a view for each thread. ApplyRecord must not
+// use a view, because each node's shows another moment.
 #ifndef QUORATE_SQLITE_VIEW_H_
 #define QUORATE_SQLITE_VIEW_H_
 
