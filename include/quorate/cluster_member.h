@@ -24,6 +24,9 @@
 //   auto producer = quorate::Producer::Create((*member)->node(), {});
 //
 // Pass the same options at every start. A new cluster begins once all of `members` run.
+// A controller that returns with an empty disk copies the metadata, and then votes again. If all controllers return
+// empty beside a running instance with a disk, they wait for a recovery. So to begin anew, stop all instances before
+// you empty any.
 //
 // A data plane must be thread-safe: each partition's calls come in order, but those of different partitions may run at
 // the same time. An exception ends only its shard.
@@ -65,6 +68,14 @@ class BrokerLayer;
 
 // A topic that an instance serves. The instance creates it if it is missing at the start. An existing topic stays as it
 // is, and a difference is the problem `topic_differs`.
+//
+// * If the existing topic is of another kind, the instance isn't ready, and has the problem `topic_missing`.
+// * A topic that no running instance declares has no owners. The controllers refuse an instance that has data of a
+// topic
+//   which it doesn't declare, so first move those replicas away, or delete the topic.
+// * A deleted ownership topic returns when an instance starts. A deleted topic with data returns only by a restore or
+//   `quorate topics --create`, once the instances with its replicas know of the deletion or are unregistered. A Kafka
+//   topic then gets the deleted one's partition count and configs, unless the command names others.
 struct DeclaredTopic {
   std::string name = {};
   int32_t partitions = 0;
@@ -73,16 +84,26 @@ struct DeclaredTopic {
   int16_t replicas = -1;
   DataPlane* data_plane = nullptr;  // must outlive the member; several topics may share one
   TopicKind kind = TopicKind::kOwnership;
-  std::optional<absl::Duration> lease = {};  // quorate.lease.ms
+  // quorate.lease.ms: 5 s by default, and at most 10 minutes. It can be raised later, but never lowered. With zero, a
+  // successor starts at once, no owner gets OnHandOver, and only the token keeps two owners apart.
+  std::optional<absl::Duration> lease = {};
   std::map<std::string, std::string> configs = {};
   // Instead of `data_plane`, `kind` and `lease`: each partition is a Raft group, with one of these on each replica.
+  // Such a topic can't get more partitions. `min.insync.replicas`, `unclean.leader.election.enable` and the configs for
+  // Kafka's records have no effect on it: a write always needs a majority.
   ReplicaFactory state_machines = {};
   // Changes the options of each such replica before it opens, such as `validate` and `snapshots`.
   std::function<void(QuorumOptions& options)> configure_group = {};
   // The topics that its state machines name in CommittedRecord::Send: topics with state machines, this one too, and
   // Kafka topics, which need the option `kafka` (docs/manual/sending.md).
+  // A receiver that is deleted and created again gets the messages that are still queued, of which the deleted one may
+  // have had the oldest. A deleted sender's queue goes with it.
   std::vector<std::string> sends_to = {};
   // A partition refuses writes while its undelivered messages take more than this. 1 KiB to 64 MiB.
+  // It also holds its timers then, and writes that are in flight may exceed the limit. A message counts with its key
+  // and 64 more bytes, and dead letters count too. The partition goes on taking messages until those have added three
+  // times the limit, or it has 1,000 dead letters. Then it reports `messages_stuck`. A database stores the queue and
+  // the dead letters again with each commit, so a long queue slows its writes.
   size_t send_queue_bytes = 4u << 20;
 };
 
@@ -117,6 +138,9 @@ struct ClusterMemberOptions {
   std::string members = {};       // the controllers, as ParseMembers reads them
   // An instance whose id is in `members` is a controller. One with another id doesn't vote. One with neither an id nor
   // `storage.path` is a *worker*: it stores nothing, gets a new id at each start, and takes only ownership topics.
+  // An id is below 1,000,000,000. Workers get the ids from there on, and none is used twice. The cluster forgets a
+  // silent worker after twice broker.session.timeout.ms (18 s), and one that was only cut off registers again by
+  // itself. A worker halts when the controllers have been recovered or founded again, and then needs only a restart.
   NodeId id = kNoNode;
   FileStorageOptions storage = {};  // only path, segment_bytes and files
   // Of the application's own topics, the instance gets only these. One that only calls Write and Query needs none.
@@ -125,6 +149,13 @@ struct ClusterMemberOptions {
   ClusterListenerOptions listener = {};
   // Where other instances, clients and the commands reach this instance. Without a host: its host in `members`, or
   // else the local address from which it reaches the controllers. Without a port: any free one.
+  // Set the host if others can't reach that one, or if the certificate has a name instead. Set the port for a firewall,
+  // for Kafka's tools, and on a worker, whose crashes the controller counts by its address.
+  //
+  // The addresses in `members` serve the commands too, except those about Kafka's records, groups and log directories.
+  // From there, `quorate health` and a ProposalClient go on to each instance's `address`. If new clients must start
+  // while all controllers are down, give other instances a fixed port, and list them among the clients' servers. Do the
+  // same if the controllers are Nodes or `quorate server`s, which take no calls by key.
   Endpoint address = {};
   std::optional<Endpoint> data_plane_endpoint = {};  // as in NodeOptions
   std::string rack = {};
@@ -139,6 +170,13 @@ struct ClusterMemberOptions {
   absl::Duration join_timeout = absl::Minutes(1);
   // Changes the node's other options, such as timeouts, SASL and the authorizer, once Open has derived them. If it
   // gives one listener logins, Open fails while the other is open and `security_protocols` doesn't name it.
+  // For the application's topics, these defaults differ from a Node's:
+  //
+  //   data_plane_threads              256         one is added when a call has held up others for 5 ms
+  //   data_plane_fails_shards         true
+  //   data_plane_stall                60 s
+  //   data_plane_drain                30 s        OnHandOver may take that much longer than other calls
+  //   replace_absent_replicas_after   5 minutes
   std::function<void(NodeOptions& options)> configure = {};
   // Changes the budgets and timeouts that this instance's replicas of topics with state machines share.
   std::function<void(QuorumHostOptions& options)> configure_host = {};
@@ -166,6 +204,7 @@ class ClusterMember {
 
   // The shard of the key's partition if this instance owns it, and otherwise null. It is null before OnAcquired has
   // returned, and once a hand-over has begun. Work that takes time must still check Shard::HoldsLease. Doesn't block.
+  // It is also null while the shard doesn't hold its lease.
   [[nodiscard]] virtual ShardPtr ShardFor(absl::string_view topic, absl::string_view key) const = 0;
 
   // All that is wrong with this instance, worst first. CheckHealth covers the whole cluster.
@@ -175,6 +214,7 @@ class ClusterMember {
 
   // Waits until the instance may get partitions, and its topics exist. With `kafka`, enough instances for a new topic
   // must have registered too. The error says what it still waits for.
+  // After a restart while the controllers have no majority, it succeeds once the partitions with state machines serve.
   virtual absl::Status WaitUntilReady(absl::Duration timeout) = 0;
   // Waits until any one instance may stop or lose its disk, as Node::WaitUntilInSync does. Wait for this, and not for
   // WaitUntilReady, before you restart or replace the next one.
@@ -182,6 +222,8 @@ class ClusterMember {
   // Hands the partitions over, and stops, as Node::Shutdown does. The cluster then forgets a worker.
   // If a data plane's call hangs beyond the deadline, kDeadlineExceeded names it. The call runs on, OnLost follows it,
   // and the directory stays locked. The destructor waits for all that, so end the process with std::_Exit instead.
+  // The drains get 70 % of the deadline. The wait for a call that hangs lasts at least a second, and comes after the
+  // other partitions are handed over and the ports are closed. A destructor that waits logs `event=shutdown_waits`.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
   // As QuorumMember::RunUntilSignalled: waits for SIGTERM or SIGINT, and calls Shutdown. Returns the cause of a halt,
   // or else Shutdown's error about a call that hangs.
@@ -194,6 +236,16 @@ class ClusterMember {
   //
   // The calls for one key take effect in the order in which they were begun on this instance, also if nobody waits
   // for them. Only queries with no write between them run in any order.
+  // * A query sees the earlier writes that succeed, and no later one.
+  // * A write that has ended as unknown never takes effect after a later one that has succeeded.
+  // * Other keys don't wait, and QueryAllPartitions waits for no open write.
+  // * One key has up to 256 writes, or 128 KiB, in flight at a time, and a WriteAll goes alone. A query between two
+  //   writes costs each of them a round trip. If a key gets more writes than that finishes, its oldest waiting ones
+  //   fail with kDeadlineExceeded, as not applied, in the second half of their timeout.
+  //
+  // An instance has at most 262,144 open calls, with 128 MiB, and refuses more with kOverloaded. Once it has refused
+  // one, it keeps room for the partitions that answer: one partition's calls may take only as much as is still free,
+  // and the newest calls to a partition that has given no result for 2 s fail early.
   using KeyedDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
 
   // Replicates the record exactly once, and returns what Apply left as its result. After an error, OutcomeOf says
@@ -217,6 +269,7 @@ class ClusterMember {
   // Puts the question to every partition, and returns the answer or the error of each, by partition. Each answer is
   // as Query's, but together they are no snapshot of the topic. The timeout covers them all. The call itself fails
   // only if it is refused, or doesn't find the topic.
+  // All answers are in memory at once, and each must fit into 16 MiB.
   using PartitionAnswers = std::vector<absl::StatusOr<std::string>>;
   using PartitionAnswersDone = absl::AnyInvocable<void(absl::StatusOr<PartitionAnswers>) &&>;
   absl::StatusOr<PartitionAnswers> QueryAllPartitions(absl::string_view topic, std::string question,

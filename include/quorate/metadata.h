@@ -58,7 +58,7 @@ inline constexpr int16_t kMetadataVersionMin = 25;
 inline constexpr int16_t kMetadataVersionMax = 25;
 
 // The feature whose level says which records, messages and APIs of quorate's own the nodes of a cluster may use, so
-// that two successive releases form one cluster while it is updated (docs/manual/operations.md). It rises by itself,
+// that two successive releases form one cluster while it is updated (docs/manual/upgrade.md). It rises by itself,
 // once all nodes know the next level, and never falls.
 //
 //   12: what release 1.1 knows. A controller raises older metadata to this level before it decides anything else.

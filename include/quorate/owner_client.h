@@ -1,6 +1,6 @@
 // File: quorate/owner_client.h
 //
-// Finds the node that owns a key, for a process that isn't a node itself (docs/manual/data-plane.md).
+// Finds the node that owns a key, for a process that isn't a node itself (docs/manual/dividing-work.md).
 //
 //   auto owners = quorate::OwnerClient::Create({.servers = servers, .topic = "carts"});
 //   quorate::Owner owner = (*owners)->Find("cart-17");
@@ -8,6 +8,8 @@
 //
 // An answer may be outdated, and a new owner may not have acquired its partition yet. So an owner must refuse what it
 // doesn't own. The user needs DESCRIBE on the topic. Thread-safe; the client has no thread of its own.
+//
+// Inside a node, PartitionOfKey and Node::image give the same answer.
 #ifndef QUORATE_OWNER_CLIENT_H_
 #define QUORATE_OWNER_CLIENT_H_
 
@@ -36,7 +38,10 @@ struct Owner {
 };
 
 struct OwnerClientOptions {
-  std::vector<Endpoint> servers = {};  // any nodes' listeners, tried in turn
+  // Any nodes' listeners, tried in turn: of a ClusterMember, its `address`, and not the port in `members`. A server
+  // that is cut off from the controllers says so after 2 s, or half of `timeout` if that is less, and the client then
+  // turns to the next one.
+  std::vector<Endpoint> servers = {};
   std::string topic = {};
   ClientSecurity security = {};
   absl::Duration timeout = absl::Seconds(5);  // of each request

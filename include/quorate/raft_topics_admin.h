@@ -1,6 +1,7 @@
 // File: quorate/raft_topics_admin.h
 //
-// What `quorate partitions` does to a topic whose partitions are Raft groups (docs/manual/sharded-operations.md).
+// What `quorate partitions` does to a topic whose partitions are Raft groups (docs/manual/backup.md and
+// docs/manual/recover.md).
 //
 //   quorate::BackUpTopic(*admin, "carts", "/backups/tuesday");    // a directory of the caller's machine
 //   quorate::RestoreTopic(*admin, "carts", "/backups/tuesday");   // creates the topic
@@ -102,6 +103,8 @@ struct TopicBackupOptions {
 //
 // Topics with state machines that send to this one, or get its messages, are copied too, and so are theirs. Messages
 // between them wait meanwhile, so that a restore delivers each exactly once. All their partitions then need a leader.
+// If the caller dies, a partition lets its messages go on once it has had the same leader for a minute. With `lost`, as
+// with `alone`, only the named topic is copied.
 absl::StatusOr<TopicBackupInfo> BackUpTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
                                             const TopicBackupOptions& options = {});
 
@@ -119,6 +122,8 @@ struct TopicRestoreOptions {
 // Creates `topic` with the backup's state, in any cluster whose instances declare that name. A partition takes no write
 // before it has its state. Repeat a call that was interrupted; any other existing topic is refused.
 // The backup's companions are restored too, under their own names. A topic that sends keeps its own name too.
+// So delete the companions first too. A copy under another name would deliver its queue a second time; to look into the
+// backup of a topic that sends, restore it in another cluster.
 absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
                                              const TopicRestoreOptions& options = {});
 

@@ -72,6 +72,7 @@ struct ReplicaMachine {
 
 // Called whenever this instance opens a replica, perhaps before ClusterMember::Open returns. It must be thread-safe.
 // After an error, an exception or a null pointer, the instance reports a problem and tries again.
+// The instance destroys a state machine when its replica moves away or fails, so keep no pointer to it.
 using ReplicaFactory = std::function<absl::StatusOr<ReplicaMachine>(const ReplicaInfo& replica)>;
 
 }  // namespace quorate
