@@ -8,6 +8,10 @@
 //
 // After Restore, start all members with their usual options. They found a new quorum that has the backup's state.
 //
+// A member takes one backup at a time, and needs to reach a leader for it. For `quorate backup create`, it keeps the
+// backup in its folder outgoing-backup until the command has fetched it. A backup to the log's disk fails with
+// kDiskFull below 1.5 times QuorumOptions::disk_reserve_bytes.
+//
 // Link quorate::quorum. The functions block, and never change the backup.
 #ifndef QUORATE_BACKUP_H_
 #define QUORATE_BACKUP_H_
@@ -54,6 +58,11 @@ struct RestoreOptions {
 // Verifies the backup, and copies it into the directory. A refusal changes nothing. Repeat a call that was interrupted.
 //
 // The member's database must be empty. Every other member must be empty too, or prepared from the same backup.
+// The copy takes up room until the member's first snapshot. Writes wait until a majority has the state, and the time in
+// records starts from the voters' clocks again.
+//
+// A node with its own snapshot store has no restore. Restore its backup into a QuorumMember whose cluster_name is the
+// cluster's id, and copy the data from there.
 absl::StatusOr<BackupInfo> Restore(const std::string& backup, const RestoreOptions& options);
 
 }  // namespace quorate

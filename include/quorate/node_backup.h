@@ -1,6 +1,10 @@
 // File: quorate/node_backup.h
 //
-// Backups of a stopped Node: a copy of its directories, with a checksum of each file (docs/manual/kafka/backup.md).
+// Backups of a stopped Node: a copy of its directories, with a checksum of each file (docs/manual/backup.md).
+//
+// A copy made of hard links (cp -al, with -L if a partition is a symbolic link) also stays independent of its original,
+// because a node copies a shared file before it changes it, or begins a new segment. Stop the node first: links to a
+// running node's files are no snapshot, and delay its writes while it copies its open files.
 //
 // Link quorate::node. The functions block, and never change the backup. `files` may be null for PosixFileSystem().
 #ifndef QUORATE_NODE_BACKUP_H_

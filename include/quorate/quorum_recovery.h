@@ -11,7 +11,15 @@
 // the new quorum contacts it, but keeps its files. Call RejoinQuorum on its directory to let it join.
 //
 // On a ClusterMember's directory, the last two also mark the Raft partitions. Each then waits for all instances, and
-// continues from its best log (docs/manual/sharded-operations.md).
+// continues from its best log.
+//
+// If the recovered node is lost before the others have caught up, a survivor that has rejoined can take its old log
+// back. Replace the *.log files in its directory by all files of before-recovery/, remove the file lost-tail, and begin
+// the recovery again. If a Kafka cluster has no metadata left at all, format a new cluster in other directories, and
+// import the partitions (docs/manual/migrate.md).
+//
+// After two recoveries from the same backup, a node of the one can't rejoin the other. Repeat the recovery with all
+// nodes instead.
 //
 // Link quorate::quorum. The functions block, and do all work on the calling thread. Each function fails with kInUse
 // while a node is running on the directory. Each function also repairs a torn write at the end of the log, as a
@@ -70,7 +78,8 @@ absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, Random& random);
 // call, repeat the call.
 //
 // Leave the member's database in place. Before a checkpoint replaces it, the member keeps a backup of it in its
-// checkpoint directory.
+// checkpoint directory, and logs event=database_set_aside. That takes room for two more copies of the database. The
+// old log and that backup stay until you remove them.
 absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch);
 
 // The functions above refuse a directory whose log is in the application's own store. These take that store's factory,
