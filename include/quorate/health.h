@@ -2,9 +2,16 @@
 //
 // Finds the problems in a cluster that need an operator's attention. The command `quorate health` uses the same rules
 // as this function. So do the status page, the log and the metric quorate_health_problems.
-// docs/manual/reference/problems.md lists the rules.
+// docs/manual/problems.md lists the rules.
 //
 //   for (const quorate::HealthProblem& problem : quorate::CheckHealth(*admin)) Alert(problem.kind, problem.message);
+//
+// An application adds problems of its own through a QuorumNode or a QuorumHost. This one keeps requests away until a
+// cache is warm:
+//
+//   node->RaiseHealthProblem({.kind = "cold_cache", .message = "the cache is loading", .remedy = "Wait",
+//                             .blocks = quorate::Blocks::kReadiness});
+//   node->ClearHealthProblem("cold_cache");
 //
 // Thread-safe.
 #ifndef QUORATE_HEALTH_H_
@@ -47,6 +54,14 @@ struct HealthProblem {
 
 // Returns the errors and warnings, most severe first, or an empty list if all is well. An unreachable cluster is an
 // error. With an authorizer, the check covers only the topics that the user may describe.
+// Without DESCRIBE_CONFIGS on the cluster, it skips the nodes' own problems, certificates, disk reserves and hanging
+// transactions, and warns that it does.
+//
+// `admin` needn't reach dedicated controllers, because any node asks them. But the check misses a controller that is
+// neither a voter nor a bootstrap server, so watch that node's quorate_health_problems. A controller's port doesn't
+// show the brokers' disks, addresses and own problems. Given such a port in a cluster with ClusterMembers or a Raft
+// topic, `quorate health` asks the ClusterMembers instead.
+//
 // Blocks while it makes a few calls through `admin`.
 std::vector<HealthProblem> CheckHealth(AdminClient& admin);
 // The same, for all findings that are at least as severe as `least`.

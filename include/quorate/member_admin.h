@@ -59,7 +59,8 @@ class MemberAdminClient {
   // Asks all servers, and prefers the leader's answer. Without `group`, it lists all groups that hosts have open.
   virtual absl::StatusOr<std::vector<MemberList>> List(ClusterId group = {}) = 0;
   // QuorumNode::SetVoters, or for a group the calls of QuorumHost::MoveGroup that lead there. After an error the change
-  // may be half done: repeat the call.
+  // may be half done: repeat the call. A member that was removed only observes if it starts again, even on an empty
+  // disk, until a later call names it.
   virtual absl::Status SetMembers(const std::vector<Voter>& voters, VoterChangeOptions options = {},
                                   ClusterId group = {}) = 0;
   // Lets the first server that knows a leader take a backup, and fetches it into `directory`, which must be missing or

@@ -1,7 +1,7 @@
 // File: quorate/metrics.h
 //
 // A node's metrics as plain values, for an application that has a monitoring system of its own. The metrics follow the
-// naming conventions and the data model of Prometheus. docs/manual/reference/metrics.md lists them.
+// naming conventions and the data model of Prometheus. docs/manual/metrics.md lists them.
 //
 //   const quorate::Metrics metrics = node->CollectMetrics();
 //   const quorate::MetricSample* fenced = quorate::FindSample(metrics, "quorate_brokers", {{"state", "fenced"}});

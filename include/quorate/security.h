@@ -154,7 +154,15 @@ struct ListenerSecurity {
 struct NodeSecurity {
   // The map's key is the listener's name, in upper case. A broker also needs an entry for the controller listener,
   // because it connects to that listener.
+  //
+  // A ClusterMember's listeners are CONTROLLER and PLAINTEXT, or SSL with its option `tls`. With the option `kafka`,
+  // Kafka's clients use the entry of the inter-broker listener, and only then is OAuth available. Both ports take calls
+  // and admin requests, so if only one demands a login, the other demands a certificate by default.
   std::map<std::string, ListenerSecurity, std::less<>> listeners = {};
+  // Without the authorizer, whoever has a login or a certificate may do everything, and may also pose as a node.
+  // A client's WriteByKey needs WRITE on the topic, and its ReadByKey READ. A ClusterMember's own Write and Query need
+  // CLUSTER_ACTION, which a super user has. A node that starts while the controllers have no majority admits only super
+  // users, and lets other replicas lead its Raft partitions.
   AuthorizerOptions authorizer = {};
   // TLS for NodeOptions::http_listener. In server.properties, quorate.http.listener then begins with "https://".
   std::optional<TlsOptions> http_tls = {};

@@ -8,8 +8,20 @@
 //   tls.key_file = "node.key";
 //   tls.trust_store_file = "ca.crt";
 //
-// The key and certificate files are read again when they change, and new connections use the new contents. The
-// functions are thread-safe. They are in the library quorate::net, unless a function's comment names another library.
+// The key and certificate files are read again when they change, and new connections use the new contents. A reload
+// keeps the old certificate, and logs tls_reload_failed, if the new one doesn't load, isn't valid now, isn't meant for
+// a server, or changes the subject or drops a host name, unless the options allow that. A changed trust store takes
+// effect even then, and closes the connections of certificates that it no longer trusts. But a listener that serves
+// nodes, or requires certificates, refuses any change after which it wouldn't trust its own certificate. Passwords and
+// PEM text change only with a restart. Revocation lists aren't checked.
+//
+// The problem certificate_expiring covers each certificate of a listener's chain, and the trusted authority that has
+// signed it, or else the trust store's longest-lived one. With `client_auth`, it also covers the other authorities of a
+// store with up to 32, except one that has a successor of the same name, or had expired over a week before the store
+// was loaded.
+//
+// The functions are thread-safe. They are in the library quorate::net, unless a function's comment names another
+// library.
 #ifndef QUORATE_TLS_H_
 #define QUORATE_TLS_H_
 
@@ -32,17 +44,25 @@ namespace quorate {
 
 // Whether a listener asks clients for a certificate. A client without a certificate has the principal User:ANONYMOUS.
 enum class TlsClientAuth : uint8_t {
-  kNone,       // every client is anonymous, and may also join and administer
-  kRequested,  // a certificate is optional, but the trust store must accept it
-  kRequired,
+  kNone,  // every client is anonymous, and may also join and administer
+  // A certificate is optional, but the trust store must accept it. `authorize`, `authorize_peer` or the ACLs decide
+  // what a client without one may do. If there are none of those, it has the rights that kUnset gives it.
+  kRequested,
+  kRequired,  // a client without a certificate that the trust store accepts can't connect
   // Joining and administering need a login, or a certificate that a named trust store accepts. Any other client is
   // anonymous, and may read, write and describe. For HTTPS, and for a Node's listeners as in Kafka, it means kNone.
+  // It also does on a ClusterMember whose super users include User:ANONYMOUS. Otherwise a ClusterMember's anonymous
+  // Kafka clients may use groups and transactions, and have topics created automatically. A client's certificate that
+  // allows only serverAuth is accepted too.
   kUnset,
 };
 
 struct TlsOptions {
   // ---- Your own key and certificate chain. A listener must have them. Set a key store, PEM files or PEM text. ----
   // ssl.keystore.location, ssl.keystore.password: a PEM, PKCS12 or JKS file. The format is detected from the content.
+  // Of several keys, a node presents one that is valid and allows its role in the connection. As a server, it can offer
+  // both an RSA and an EC key. As a client, it prefers a key whose authority it trusts itself, and ignores which
+  // authorities the server asks for. That can be the wrong key, so give each listener only one client key.
   std::string key_store_file = {};
   std::string key_store_password = {};
   // The private key and the certificate chain, as two PEM files.
@@ -56,6 +76,12 @@ struct TlsOptions {
 
   // ---- The trusted certificate authorities. The default is the system's, which admit no member. ----
   // ssl.truststore.location, ssl.truststore.password: PEM, PKCS12, JKS, or a directory of PEM files.
+  // As in Java, a JKS or PKCS12 key store that serves as trust store trusts its key's own certificate, not the issuer.
+  //
+  // Anybody can get a certificate from the system's authorities. So without `trust_store_file` or `trust_pem`, the Open
+  // of a QuorumMember, QuorumHost or ClusterMember fails, except in three cases: `client_auth` is kUnset and no other
+  // node is listed, so that nobody can join or administer; it is kNone; or it is set, and `authorize`, `authorize_peer`
+  // or the ACLs judge the principals.
   std::string trust_store_file = {};
   std::string trust_store_password = {};
   std::string trust_pem = {};  // ssl.truststore.certificates
