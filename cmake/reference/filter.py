@@ -1,6 +1,6 @@
 """Doxygen's input filter. It prints a public header with its plain comments in Doxygen's form.
 
-Each header becomes a page in the group under which docs/manual/api-index.md lists it. That index becomes the main page.
+Each header becomes a page in the group under which index.md lists it. That index becomes the main page.
 
 usage: filter.py FILE
 """
@@ -11,7 +11,7 @@ from itertools import groupby
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-INDEX = ROOT / "docs/manual/api-index.md"
+INDEX = ROOT / "cmake/reference/index.md"
 HEADERS = ROOT / "include/quorate"
 
 
@@ -20,8 +20,8 @@ def label(name: str) -> str:
 
 
 def read_sections() -> dict[str, list[str]]:
-    """Returns the paragraphs and tables of each group, without their links."""
-    text = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", INDEX.read_text())
+    """Returns the paragraphs and tables of each group."""
+    text = INDEX.read_text()
     sections = (section.strip().split("\n\n") for section in text.split("\n## ")[1:])
     return {group: blocks for group, *blocks in sections}
 

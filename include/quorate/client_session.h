@@ -17,7 +17,7 @@
 //
 // The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When the quorum holds too
 // many sessions or proposals, the least recently used session expires, and its proposals fail with kSessionExpired. A
-// session never expires just because time has passed.
+// session never expires just because time has passed. A restore from a backup ends all sessions.
 #ifndef QUORATE_CLIENT_SESSION_H_
 #define QUORATE_CLIENT_SESSION_H_
 

@@ -57,7 +57,8 @@ class Clock {
   virtual absl::Time WallNow() = 0;
 };
 
-// Thread-safe. A seeded implementation makes a run repeatable.
+// Thread-safe. A seeded implementation makes a run repeatable. It needn't be cryptographic, but each node needs its own
+// seed: equal seeds make elections collide, and produce equal ids.
 class Random {
  public:
   virtual ~Random() = default;
@@ -86,7 +87,7 @@ class Executor {
 };
 
 // Makes the executors that a node needs. Serial executors run their tasks one after the other, in
-// order. The name shows up as the thread's name ("quorate-log").
+// order. The name shows up as the thread's name ("quorate-log"). A timer that fires late only causes a delay.
 class ExecutorFactory {
  public:
   virtual ~ExecutorFactory() = default;

@@ -46,6 +46,8 @@ class LeaderContext {
   virtual bool Sleep(absl::Duration duration) = 0;
   // Runs `callback` on another thread when the context ends, to wake what waits elsewhere, such as a socket or a child
   // process. If the context has ended already, it runs inside this call. Keep the result for as long as that is wanted.
+  // To wait for a change of the state without polling, use a condition variable that both Apply and this callback
+  // notify.
   [[nodiscard]] virtual std::unique_ptr<EndCallback> OnEnd(absl::AnyInvocable<void() &&> callback) = 0;
 
   // QuorumMember::Write, with this epoch as `options.expected_epoch`. The context's end wakes it. It then fails with

@@ -16,6 +16,9 @@ namespace quorate {
 enum class LogLevel : uint8_t { kDebug, kInfo, kWarning, kError };
 
 // Thread-safe. Write must not block for long and must not call back into quorate.
+// It runs on any of a node's threads. If it throws, the line is lost. If it hangs, the node stops working until it
+// returns, except for a QuorumHost and a ClusterMember with state machines or `kafka`: those queue 3 MiB of lines, and
+// drop the rest.
 class LogSink {
  public:
   virtual ~LogSink() = default;

@@ -3,7 +3,8 @@
 // What QuorumNode::WatchMembers reports: changes of the voter set, and followers that are lost or have caught up.
 //
 // A watcher gets the difference between what it was told and what is true now. So it begins with the present state, and
-// a slow watcher misses what was superseded meanwhile, but never the newest.
+// a slow watcher misses what was superseded meanwhile, but never the newest. It runs on the apply thread. Any member
+// may come to lead, so register it on all of them.
 //
 // Plain values.
 #ifndef QUORATE_MEMBER_EVENT_H_
@@ -23,8 +24,7 @@ struct MemberEvent {
     // On the leader: a voter or an observer hasn't fetched for QuorumTimeouts::fetch. It is lost until it catches up.
     kFollowerLost,
     // On the leader: a new or lost follower has stored the log, and isn't far behind in applying it. Each epoch's
-    // leader
-    // reports all its followers anew.
+    // leader reports all its followers anew.
     kFollowerCaughtUp,
   };
   Kind kind = Kind::kVotersChanged;

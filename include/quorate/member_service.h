@@ -47,6 +47,8 @@ using MemberAuthorizer = std::function<bool(const MemberAccess& access)>;
 
 // As in ProposalServiceOptions.
 struct RemoteClients {
+  // A query has at most 60 s, whatever its client's timeout, and doesn't run if its caller has left. An empty one gets
+  // an empty answer without this call. An exception fails only that query, with kRefused.
   std::function<absl::StatusOr<std::string>(absl::string_view query)> query = {};
   // Needed only if the port isn't at the member's address in the list. The admin commands use it too.
   std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};

@@ -1,10 +1,10 @@
 // File: quorate/partition_simulator.h
 //
 // Runs the state machines of your topics in virtual time, with the messages that they send to each other
-// (docs/manual/cluster/test.md). Link quorate::node.
+// (docs/manual/testing-your-code.md). Link quorate::node.
 //
-//   absl::Status status = quorate::SimulatePartitions({.topics = MyTopics()}, [] { return std::make_unique<MyLoad>();
-//   });
+//   absl::Status status = quorate::SimulatePartitions({.topics = MyTopics()},
+//                                                     [] { return std::make_unique<MyLoad>(); });
 //
 // It explores what a cluster may show your code: any order of messages that Send allows, partitions that are away for
 // long, and replicas that restart, lag, take over or begin from a copy. It runs no Raft, network or Kafka broker: use
@@ -14,7 +14,8 @@
 //   - a message would become a dead letter, or the messages never end;
 //   - PartitionWorkload::Check fails.
 //
-// All that you hand in runs on the calling thread. A database gets real files in TMPDIR.
+// All that you hand in runs on the calling thread. A database gets real files in TMPDIR, so run fewer seeds with one,
+// and with TMPDIR=/dev/shm.
 #ifndef QUORATE_PARTITION_SIMULATOR_H_
 #define QUORATE_PARTITION_SIMULATOR_H_
 

@@ -154,7 +154,8 @@ class MapSnapshot;
 //
 // Each copy is a value of its own: threads may read, write and destroy different copies without a lock. Several may
 // read or copy the same one while none writes it. The thread that drops a node's last reference frees it, so a copy's
-// destructor pays for what the original has changed since.
+// destructor pays for what the original has changed since. Destroy a long-lived copy outside Apply and the node's
+// callbacks. Under random writes, it can come to take as much memory as the state itself.
 //
 // A key above all others is inserted with one comparison, and such keys fill their nodes. LoadSnapshot so needs no
 // special call.

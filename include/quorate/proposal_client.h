@@ -15,12 +15,14 @@
 // unary call each, for where streams aren't welcome. The stream takes a fraction of the CPU.
 //
 // It keeps the first cluster and history that serve it, and leaves them only for a restore or a recovery. A cluster
-// that was founded again gets none of its calls.
+// that was founded again gets none of its calls, so create a new client for that. Each new connection looks the
+// server's name up again. While the name server is silent, the last known addresses are used.
 //
 // With `topic`, the servers are ClusterMembers, and each call names a key (docs/manual/sharded-state.md).
 //
 // Every callback runs exactly once, on a thread of the client's or - when the answer is known at once - inside the
-// call. It must not block. At most `window` calls may be open; more are refused with kOverloaded. Thread-safe.
+// call. It must not block. At most `window` calls may be open; more are refused with kOverloaded. A callback's
+// exception is written to standard error, and the client goes on. Thread-safe.
 #ifndef QUORATE_PROPOSAL_CLIENT_H_
 #define QUORATE_PROPOSAL_CLIENT_H_
 
@@ -50,6 +52,8 @@ enum class ProposalMode : uint8_t {
 };
 
 struct ProposalClientOptions {
+  // List all members. While the leader is silent, the client asks the others who leads. With only one server, it learns
+  // of an election when its connection breaks, after about 4 s.
   std::vector<Endpoint> servers = {};  // where the search for the leader begins, in this order
   ProposalMode mode = ProposalMode::kStream;
   // True: whoever of `servers` answers passes proposals on to the leader; hints aren't followed. For clients that can't
@@ -58,6 +62,7 @@ struct ProposalClientOptions {
   // Calls without an answer yet, and the bytes of their values.
   size_t window = 4096;
   size_t window_bytes = 64u << 20;
+  // A call that opens a connection to a frozen member can wait this long.
   absl::Duration connect_timeout = absl::Seconds(2);
   std::string group = {};                // ProposalServiceOptions::group of those servers
   Clock* clock = nullptr;                // null: SystemClock()
@@ -82,6 +87,7 @@ struct ProposalClientOptions {
 struct ProposeOptions {
   absl::Duration timeout = absl::Seconds(5);  // over all attempts; positive and finite
   // To be repeated even when an earlier attempt may have been applied.
+  // With `forwarding`, such a proposal goes in a session, so that a late copy can't undo a later write.
   bool idempotent = false;
   // Only in this epoch (Proposal::expected_epoch).
   std::optional<Epoch> expected_epoch = std::nullopt;
@@ -106,6 +112,7 @@ class ProposalClient {
 
   // Replicates the record exactly once, whatever `exactly_once` says, and returns what Apply left as its result. Writes
   // that overlap may be applied in any order. The forms without `done` block, and fail with kRefused inside a callback.
+  // The client's session covers only the attempts within one call, and can't be carried into another process.
   absl::StatusOr<std::string> Write(std::string record, const WriteOptions& options = {});
   void Write(std::string record, const WriteOptions& options, WriteDone done);
   // Likewise for several records: in this order, and all or none.
@@ -119,6 +126,8 @@ class ProposalClient {
   void WriteAllByKey(absl::string_view key, std::vector<std::string> records, const WriteOptions& options,
                      WriteAllDone done);
 
+  // New programs use Write. After an election, a proposal that may not be repeated ends with an unknown outcome once
+  // the old leader has been silent for another second. With a topic, it needs the same right as WriteByKey.
   virtual void Propose(std::string record, const ProposeOptions& options,
                        absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) = 0;
   // Linearizable; on the node that proposals go to. An empty query is a barrier.

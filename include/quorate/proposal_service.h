@@ -58,8 +58,8 @@ struct ProposalServiceOptions {
   QuorumNode* node = nullptr;
   GrpcListener* listener = nullptr;
   // Answers the queries of Read. Called on the node's apply thread, between two calls of Apply, when everything is
-  // applied that the answer must reflect; so it needs no lock against Apply, and holds up Apply while it runs. It must
-  // not throw. Null: reads are barriers, with an empty answer.
+  // applied that the answer must reflect; so it needs no lock against Apply, and holds up Apply while it runs. An
+  // exception fails only that query. Null: reads are barriers, with an empty answer.
   std::function<absl::StatusOr<std::string>(absl::string_view query)> query = {};
   // Where the service of another member is reached, given what the quorum knows of it (the endpoint of its peers).
   // Null: there. Needed when proposals have a port of their own. Called from several threads. An empty host: unknown.
@@ -77,6 +77,7 @@ struct ProposalServiceOptions {
   std::optional<TlsOptions> tls = {};
   // False refuses the request with CLUSTER_AUTHORIZATION_FAILED. A forwarded proposal is judged by its proposer's
   // principal on both members. Called from several threads; it must not block. Null: everything is allowed.
+  // A caller that may propose or read may also ask who leads.
   std::function<bool(const ProposalAccess& access)> authorize = {};
   // Set it instead of `query` if a query may take long. It is called like that one, and may return a function, which
   // computes the answer beside Apply (quorate/query_answer.h). That function ends with the node, not with Stop.

@@ -14,7 +14,11 @@
 //   (*member)->RunUntilSignalled();
 //
 // Pass the same options at every start. The member finds out whether it founds the quorum, restarts, or replaces a lost
-// disk.
+// disk. In the rarer cases, a member
+// * whose earlier directory has come back, after it has run on another, votes with the earlier one again;
+// * that was removed from the voters observes, and isn't ready until it is added again;
+// * that is empty, and neither a voter nor in the leader's `members`, observes until the leader has the same list;
+// * that is empty, as most others are, while one member has data, waits until the quorum is recovered.
 //
 // Further options add remote clients, probes and security (quorate/member_service.h).
 //
@@ -57,7 +61,8 @@ struct QuorumMemberOptions {
   // For applications that don't set `members`. If the directory is unformatted, Open formats it with this identity, or
   // fails with kNotFormatted if the field is unset. A member that returns empty votes only after it has caught up, even
   // under its old directory id. But a member whose initial voters are only itself founds a second quorum on an empty
-  // disk.
+  // disk. So list all voters on every member, and draw each directory's id with NewDirectoryId. New programs use
+  // `cluster_name`, `members` and `id` instead, which start safely on an empty disk.
   std::optional<DirectoryIdentity> format_if_empty = {};
   GrpcListenerOptions listener = {};
   // Open fills in cluster_id and self from the directory. It also fills in initial_voters if you leave that list empty.
@@ -66,6 +71,7 @@ struct QuorumMemberOptions {
   // Open calls this function before the port opens, so that the application can add services to the port. Examples are
   // a ProposalService, a QuorumAdmin and the application's own RPC methods. Stop everything that uses the node before
   // you stop the member.
+  // For a ProposalService or a QuorumAdmin, new programs set the options `clients` and `admin` instead.
   std::function<absl::Status(QuorumNode* node, GrpcListener* listener)> attach = {};
   absl::AnyInvocable<void(absl::Status)> on_fault = {};  // QuorumDependencies::on_fault
   std::shared_ptr<LogSink> log_sink = {};                // used by every component whose options set no log sink
@@ -113,8 +119,12 @@ struct QuorumMemberOptions {
   // The application's own log store, for the safe start. `storage.path` keeps the identity, the votes and the
   // snapshots. If `is_new`, create an empty store for `owner` unless one exists. Otherwise never create one, because a
   // lost log must not look like an empty one. The store must report its owner().
+  // The data directory remembers the kind of log store that it began with, and refuses another. A member that has lost
+  // its database or its snapshots waits for a peer's snapshot, even if the store has no LogStore::repair.
   std::function<absl::StatusOr<std::unique_ptr<LogStore>>(const StoreOwner& owner, bool is_new)> make_log_store = {};
   // The application's own transport between the members. The port then opens only for `clients`, `admin` or `attach`.
+  // If the transport uses the address in `members`, name another port for those in `listener.bind`, and set
+  // `clients.leader_endpoint`.
   std::function<absl::StatusOr<std::unique_ptr<Transport>>(const MemberTransportOptions&)> make_transport = {};
 
   // The operation on which `authorize` decides before a method of `attach` or `attach_rpc` runs, by the method's name.
@@ -124,6 +134,16 @@ struct QuorumMemberOptions {
   // Work that only the leader does (quorate/leader_context.h). It runs on a thread of its own, once for each epoch in
   // which this member leads, perhaps before Open returns. Two runs never overlap. It should return soon after its
   // context has ended, because Shutdown and the next run wait for it.
+  //
+  // Use the context for writes and reads, because your own pointer to the member may not be set yet. If the function
+  // throws, or still runs 10 s after its context has ended, the member reports leader_work_failed or leader_work_hangs,
+  // and hands the leadership over after a second. That wait grows with each recurrence, up to ten minutes.
+  //
+  // The thread has the signal mask of the one that called Open, and a child process inherits it. If you block SIGTERM
+  // before Open, as for sigwait, unblock it in the child with posix_spawnattr_setsigmask.
+  //
+  // The function may destroy the member, and then goes on in the background with a context that has ended. A callback
+  // that destroys the member waits up to 10 s for the function.
   std::function<void(LeaderContext& leader)> while_leading = {};
 
   // Calls the other members over gRPC instead of quorate's TCP protocol, for members behind a proxy for gRPC. The port
@@ -152,6 +172,9 @@ class QuorumMember {
  public:
   // Blocks while the log is recovered. If a step fails, Open closes everything that it has opened, and returns that
   // step's error.
+  // It fails with kInUse if another process has the directory or the port, and with kUnreachable if the host name to
+  // listen at doesn't resolve yet, or leads to another machine. That is common while a container starts, so call Open
+  // again after a pause.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> Open(QuorumMemberOptions options);
   // Like Open, but without gRPC: it refuses `attach` and `use_grpc`, and its port serves no member or client that
   // speaks gRPC.
@@ -168,12 +191,13 @@ class QuorumMember {
   // state, and has a sound disk. Wait for this, on any member, before you restart or replace the next one. A timeout of
   // zero checks once, as /health/in-sync does, and gives the others two seconds to answer.
   absl::Status WaitUntilInSync(absl::Duration timeout);
-  // All that is wrong with this member, worst first (docs/manual/reference/problems.md).
+  // All that is wrong with this member, worst first (docs/manual/problems.md).
   [[nodiscard]] std::vector<HealthProblem> Problems();
   // Calls QuorumNode::Backup, and blocks for its result. Don't call it from a callback of the node.
   absl::StatusOr<BackupInfo> Backup(const std::string& directory, absl::Duration timeout = absl::Hours(1));
   // Ends the leader's context and waits for `while_leading`. Then it calls QuorumNode::Shutdown, stops the services and
   // closes the port. It is refused (kRefused) inside `while_leading`. The destructor releases the directory.
+  // The wait for `while_leading` delays the hand-over by at most half of `deadline`.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
   // Blocks until the process gets SIGTERM or SIGINT, or the node halts or is shut down, and then calls Shutdown.
   // Returns the cause of a halt, so that the process can exit and be restarted. It replaces the handlers of the two
@@ -185,6 +209,16 @@ class QuorumMember {
 
   // Replicates the record exactly once, and returns what Apply left as its result, once it is applied here. After an
   // error, OutcomeOf says whether the record may still take effect.
+  //
+  // The result comes from the leader's Apply, also at a follower, where the write takes one more round trip. Concurrent
+  // writes share proposals, but each keeps its own deadline, result and refusal. The call also waits while the member
+  // repairs its files after a start. While this member's Apply hangs, `done` can be up to QuorumTimeouts::apply_stall
+  // late. These errors have a particular meaning here:
+  // * kOverloaded: this member already holds 65,536 writes, or QuorumOptions::pending_bytes_max. If the leader is
+  //   overloaded, the call is repeated, and ends with kDeadlineExceeded.
+  // * kSessionExpired: the quorum forgot the write's session between two attempts. The first may have been applied.
+  // * kTooLarge with an unknown outcome: the write was applied, but its result is lost (limits::kSessionResultBytesMax
+  //   and kSessionResultsBytesMax).
   absl::StatusOr<std::string> Write(std::string record, const WriteOptions& options = {});
   void Write(std::string record, const WriteOptions& options, WriteDone done);
   // The same with only a timeout.
@@ -196,11 +230,13 @@ class QuorumMember {
 
   // Opens a session for a client of the application's own protocol, to be used in WriteOptions::id. These sessions
   // count toward QuorumOptions::sessions_max. After an error, call it again.
+  // Each member and each ProposalClient also uses one session, and opens another after a restart.
   absl::StatusOr<SessionId> OpenSession(absl::Duration timeout = absl::Seconds(5));
   void OpenSession(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<SessionId>) &&> done);
 
   // Runs `read` on the apply thread, once the state has every write that had completed anywhere before this call. An
-  // exception of `read` becomes the call's error.
+  // exception of `read` becomes the call's error, with kRefused. A read costs one round trip at the leader, and two at
+  // a follower. The blocking form keeps its timeout while Apply hangs, unless `read` has begun.
   template <typename F>
   ReadResult<F> Read(F read, absl::Duration timeout = absl::Seconds(5)) {
     return node()->Read(std::move(read), timeout);

@@ -1,6 +1,7 @@
 // File: quorate/quorum_node.h
 //
-// A member of a Raft quorum in your process: your StateMachine on a replicated log.
+// A member of a Raft quorum in your process: your StateMachine on a replicated log. QuorumMember::node() and a host's
+// OpenGroup return one. Create it yourself only to choose all its parts (examples/hello_quorum).
 //
 //   auto node = quorate::QuorumNode::Create(options, std::move(dependencies));   // checks everything
 //   if (!node.ok()) return node.status();                                       // lists all problems
@@ -15,10 +16,16 @@
 //
 // All methods are thread-safe. Callbacks run on the node's apply thread unless noted, one at a time with all of your
 // code; they may call any method here. Two can't do there what they do elsewhere: Shutdown refuses (kRefused), and a
-// node that is destroyed by its own callback ends behind its back (docs/manual/application-process.md). A callback that
+// node that is destroyed by its own callback ends in the background (see the destructor). A callback that
 // is null means that you don't care. Should your code keep the apply thread for longer than timeouts.apply_stall while
 // records or reads wait, a call whose deadline has passed ends on another thread, with an error. Nothing else but
 // QuorumOptions::validate and the work of RunBesideApply ever runs beside Apply.
+//
+// The stores come from a DataDirectory or from memory (quorate/storage_adapters.h), and the transport from
+// quorate/transport_adapters.h. On a DataDirectory, the node is backed up and restored as a member is. To serve clients
+// and commands, create a ProposalService and a QuorumAdmin before the listener starts. Each of these parts has an
+// authorizer of its own. Destroy in this order: whatever calls the node; the node; its listener; its data directory;
+// the dependencies that are passed by pointer.
 #ifndef QUORATE_QUORUM_NODE_H_
 #define QUORATE_QUORUM_NODE_H_
 
@@ -68,7 +75,8 @@ struct QuorumOptions {
   std::vector<Endpoint> bootstrap_servers = {};
   // False: never votes nor leads, whatever the log says (a broker-only node).
   bool may_vote = true;
-  // How much this node wants to lead (quorate/voter_change.h).
+  // How much this node wants to lead (quorate/voter_change.h). The default is the highest value, so to prefer one node,
+  // lower the others'. That decides the next election or hand-over, and doesn't depose a working leader.
   uint8_t priority = kPriorityDefault;
   // Where this node is reached by other members: what it joins with, and what it makes known when the voter set says
   // otherwise. Empty: as the voter set says.
@@ -103,7 +111,7 @@ struct QuorumOptions {
   // runs on the apply thread, between two calls of Apply. An error or an exception costs only that comparison.
   // A release that computes it in another way must raise `host_version`, or a comparison during the roll outvotes it.
   std::function<absl::StatusOr<std::string>()> digest = {};
-  // Proposals fail with kDiskFull while the log's disk has less free (docs/manual/state-on-disk.md). Unset: 64 MiB, and
+  // Proposals fail with kDiskFull while the log's disk has less free (docs/manual/recover.md). Unset: 64 MiB, and
   // less on a disk below 1,280 MiB. 0: no reserve. It needs QuorumDependencies::files and ::snapshots, which a
   // QuorumMember sets. A QuorumHost's groups share their host's reserve instead.
   std::optional<uint64_t> disk_reserve_bytes = {};
@@ -123,7 +131,7 @@ struct QuorumDependencies {
   Random* random = nullptr;                // null: SystemRandom()
   ExecutorFactory* executors = nullptr;    // null: ThreadExecutorFactory()
   std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
-  // Runs once if the node halts itself, with the cause. On any thread.
+  // Runs once if the node halts itself, with the cause. On any thread, which it holds. An exception is dropped.
   absl::AnyInvocable<void(absl::Status)> on_fault = {};
   // For quorate's own simulators and benchmarks; leave it null.
   raft::Observer* observer = nullptr;
@@ -202,7 +210,7 @@ struct QuorumDescription {
   // The level that this node knows to be committed (quorate/quorum_level.h). It is 0 from an AdminClient, and from a
   // Node below quorate.version 13.
   int16_t level = 0;
-  // All that is wrong with this member, worst first (docs/manual/running-a-service.md). Empty from an AdminClient.
+  // All that is wrong with this member, worst first (docs/manual/problems.md). Empty from an AdminClient.
   std::vector<HealthProblem> problems = {};
   // The epoch of the log's last record. The better of two logs has the higher one, and only then the higher log_end.
   // Zero from an AdminClient.
@@ -216,6 +224,9 @@ class QuorumNode {
  public:
   // Validates everything and reports all problems in one kInvalidArgument. Starts nothing.
   static absl::StatusOr<std::unique_ptr<QuorumNode>> Create(QuorumOptions options, QuorumDependencies dependencies);
+  // A callback may destroy the node. The destructor then returns at once, and a background thread finishes the shutdown
+  // and completes the pending calls. Until then, keep alive what those calls use, and all dependencies that are passed
+  // by pointer except the state machine. The log sink is released last.
   virtual ~QuorumNode() = default;  // = Shutdown(0)
 
   // Recovers log and election state (blocks for that), then joins the quorum. Once; an error after Shutdown, also after
@@ -223,7 +234,9 @@ class QuorumNode {
   virtual absl::Status Start() = 0;
 
   // Appends records and waits until they are committed and applied here. Must be sent to the leader:
-  // elsewhere it fails at once with kNotLeader and a hint.
+  // elsewhere it fails at once with kNotLeader and a hint, or with kNoLeader.
+  // It fails if Apply refuses its only record; with several, see ResultOrRefusal. Unlike Write, it repeats nothing, so
+  // check OutcomeOf before you do.
   virtual void Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) = 0;
 
   // Opens a client session, on the leader. May be repeated. A quorum's first session is refused (kUnsupportedVersion)
@@ -242,6 +255,8 @@ class QuorumNode {
 
   // ---- The quorum itself. As Propose, these must be sent to the leader (kNotLeader and a hint elsewhere); each ends
   // with one terminal status and may be repeated: what is so already is OK. The refusals are in docs/manual/errors.md.
+  // SetVoters does the work of the first two, from any member.
+  //
   // Adds a voter once its endpoint answers as that replica and it has caught up as an observer.
   virtual void AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   // Removes a voter, the leader itself included, unless the rest could not go on without it. A key without a
@@ -250,6 +265,8 @@ class QuorumNode {
                            absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   // Hands leadership to `to`, or to the best voter: takes no proposals, waits until it has everything, and lets it
   // stand. OK: another node is known to lead. An error: this node leads on, or kUnknown.
+  // If `to` is loading a snapshot, or is far behind in applying, the leader first waits for it to catch up, and accepts
+  // writes meanwhile.
   virtual void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
                                   absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   // Replaces QuorumOptions::priority, until this node ends. Any node, also before Start. A leader that gets
@@ -272,7 +289,7 @@ class QuorumNode {
   [[nodiscard]] virtual QuorumDescription Describe() const = 0;
   // As QuorumMember::WaitUntilInSync. Unlike the other calls, it blocks, in real time.
   absl::Status WaitUntilInSync(absl::Duration timeout) const;
-  // The metrics quorate_quorum_*, quorate_node_ready and quorate_health_problems (docs/manual/monitoring.md).
+  // The metrics quorate_quorum_*, quorate_node_ready and quorate_health_problems (docs/manual/metrics.md).
   [[nodiscard]] virtual Metrics CollectMetrics() const { return {}; }
   // Adds a problem of the application's to QuorumDescription::problems, or replaces the one of its kind, until it is
   // cleared. Use a few fixed kinds, because each becomes a metric's label.
@@ -294,6 +311,7 @@ class QuorumNode {
   // timeout, and fails with kUnsupportedVersion if it needs a member that runs an older release.
   // Like Propose, and applies the records once however often they have to be sent. OK: they are applied here. Writes
   // that overlap may be applied in any order. `id` and `expected_epoch` work as in WriteOptions.
+  // While 262,144 other writes wait for their callbacks, `done` gets its refusal inside the call.
   virtual void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done);
   // Runs `work` on one of the node's reader threads, beside Apply. An exception becomes the error. Unlike the other
   // callbacks, `done` may run on any thread.

@@ -29,6 +29,7 @@ struct QuorumTimeouts {
   // A node whose state machine has been in one call of Apply or LoadSnapshot for so long is taken to be
   // stuck: it hands leadership over if there is a voter that isn't, doesn't stand for election, and ends calls whose
   // deadline passed on another thread than the apply thread. 0: never.
+  // A leader whose Apply hangs while records wait hands over sooner, after about 4 s (docs/internals/elections.md).
   absl::Duration apply_stall = absl::Seconds(30);  // quorate.quorum.apply.stall.ms
   // Between distant members, those of `election`, `fetch`, `election_backoff_max` and `silence_min` that have their
   // default value grow with the measured round trip. Any other value is obeyed.

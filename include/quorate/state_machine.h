@@ -47,10 +47,12 @@ struct CommittedRecord {
   // remembers the answer. Never let the state depend on whether it is null: the other nodes may see null.
   std::string* result = nullptr;
   // When the leader appended the record, in whole milliseconds. It is the same on all members, and never falls along
-  // the log. InfinitePast until the quorum has a time, and for the records from before its level 3.
+  // the log. InfinitePast until the quorum has a time, and for the records from before its level 3. The leader
+  // uses its own clock, unless that is more than a second away from the median of the voters' clocks.
   absl::Time time = absl::InfinitePast();
   // Leave an error here to refuse the record: its call then fails with kRefused, and that code and message. Every
   // member must refuse the same records, and a refused one must change nothing. A node never passes null.
+  // The first 512 bytes of the message reach the caller.
   absl::Status* refusal = nullptr;
   // The topic whose partition has sent this record with Send. Empty for a caller's write, and for a timer's record.
   absl::string_view sender = {};
@@ -79,6 +81,9 @@ struct Leadership {
 };
 
 // A record that the leader writes by itself once `time` has come (StateMachine::NextScheduledRecord).
+// It passes QuorumOptions::validate like any other. Set `frees_space` on a record that ends leases only if the renewals
+// have it too: otherwise a full disk refuses the renewals, lets this record through, and so ends every lease. During a
+// rolling update, schedule the old form of the record until QuorumNode::LowestHostVersion allows the new one.
 struct ScheduledRecord {
   absl::Time time = absl::InfinitePast();  // on the clock of CommittedRecord::time
   std::string data = {};
@@ -97,6 +102,7 @@ class SnapshotSource {
   virtual ~SnapshotSource() = default;
   // The next record of the snapshot, at most limits::kSnapshotRecordBytesMax bytes; nullopt: that was all. The same
   // state must give the same records in the same order on every node. An error abandons the snapshot.
+  // While a call hangs, the log isn't trimmed.
   virtual absl::StatusOr<std::optional<std::string>> Next() = 0;
 };
 
@@ -110,7 +116,8 @@ class SnapshotRecords {
 
 // Called by one thread at a time (the node's apply thread), never with a lock of quorate held. A call
 // may block; the quorum goes on without it. It may call into the QuorumNode, but must not wait there
-// for its own progress. An error, or an exception, halts the node: a record is never skipped.
+// for its own progress. An error, or an exception, halts the node: a record is never skipped. One of CaptureSnapshot
+// or of a digest fails only that snapshot or comparison, and one of NextScheduledRecord is the problem timer_failing.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -138,10 +145,21 @@ class StateMachine {
   // begins to lead. At that time it writes the record, in its own epoch. The record may come early, late, twice, or
   // when nothing is due any more, so let Apply treat it as "do what is due at `record.time`". Must be quick, and must
   // not change the state.
+  //
+  // One scheduled record is in flight at a time, and the next follows at least 10 ms later. Timers also work in a
+  // host's groups, in sharded state and on a database, where this call comes after the commit and counts as a read. An
+  // idle group sleeps until its deadline, and notices within a minute if the wall clock jumps ahead.
+  //
+  // Renewing all leases in each new epoch (docs/manual/leader-work.md) has two limits. A silent client keeps its lease
+  // while the leader changes more often than the lease lasts. And a lease must outlast the outages that begin no epoch:
+  // a pause of all members, a stall of all disks, overload, a large record on a narrow link, and the
+  // QuorumTimeouts::fetch in which a leader that has lost its majority still writes records that may commit later.
   virtual absl::StatusOr<std::optional<ScheduledRecord>> NextScheduledRecord() { return std::nullopt; }
   // The latest leadership, after everything committed before it was applied. Epochs never go back. When the node stops,
   // a last report has no `is_self`, unless a callback destroys the node. The news waits for the apply thread, so a slow
   // Apply or read delays it: for work that only the leader may do, use QuorumMemberOptions::while_leading.
+  // In an event loop, or in a host's group, which lacks that option, start and stop the work here, and pass the epoch
+  // as WriteOptions::expected_epoch. Any other effect needs the epoch as a fencing token.
   virtual void OnLeadership(const Leadership& leadership) { (void)leadership; }
   // True for a DiskStateMachine, so that a node can refuse one that is passed as a plain StateMachine.
   [[nodiscard]] virtual bool keeps_state_on_disk() const { return false; }

@@ -49,9 +49,13 @@ struct StoreOwner {
 
 // The bytes in which an ElectionStateStore gets `state`. For a store whose file is still from release 1.1, when stores
 // kept the fields: Load returns these bytes for it. Leave `standing` as it is if the file lacks it.
+// Store must write the bytes in a form that Load can tell from the old one, as
+// tests/processes/entry_points/own_votes.cc does. After the first Store, the old form is out of date, so a rollback
+// needs a program for 1.1 that reads the bytes (docs/internals/formats/election-state.md).
 std::string ElectionStateToBytes(const ElectionState& state);
 
 // Keeps one small value: the replica's ElectionState, as opaque bytes of any values. A later release may add to them.
+// They are about 100 bytes, and have a checksum, so a node refuses to start if they have changed.
 class ElectionStateStore {
  public:
   virtual ~ElectionStateStore() = default;

@@ -17,6 +17,9 @@
 // the files, so data survives a node's crash but not a crash of the machine. A few node options also have defaults that
 // suit tests (see TestClusterOptions::configure). In all other respects, the nodes behave as in production.
 //
+// Link quorate::node. Tests can run in parallel, each with its own cluster. They usually run out of file descriptors
+// first: a `ulimit -n` of 1,024 allows about 50 clusters of one node, or 11 of three.
+//
 // All methods are thread-safe. Kill, Stop, WipeDisk and the destructor invalidate what node() and member() returned.
 #ifndef QUORATE_TEST_CLUSTER_H_
 #define QUORATE_TEST_CLUSTER_H_
@@ -128,6 +131,7 @@ class TestCluster {
 
   // Simulates a crash of the node's process. The node's ports close and its connections break, so the other nodes
   // notice at once. The node hands over no leadership. Its written data is kept. No-op while the node is down.
+  // Unlike in a real crash, its data plane still hears OnLost.
   virtual void Kill(int id) = 0;
   // Restarts the node with its old ports and data. Returns when the running nodes are unfenced. If the running nodes
   // aren't a majority yet, the call returns at once, so that you can restart a killed cluster one node at a time.
@@ -169,6 +173,9 @@ class TestCluster {
 
   // Makes node `id` the partition's leader, and waits until it leads. If node `id` has no replica of the partition, the
   // call first moves the preferred leader's replica to that node.
+  // It refuses a topic with state machines. To kill the leader of a key there, call WaitUntilInSync, and look up the
+  // partition of PartitionOfKey in node(id)->image(). A new cluster still evens out its leaderships, so that leader can
+  // change before the Kill.
   virtual absl::Status MoveLeader(const TopicPartition& partition, int id) = 0;
   // Makes node `id` the coordinator of a group or a transactional id. The call moves the leader of the matching
   // partition of __consumer_offsets or __transaction_state. All other groups or transactional ids in that partition

@@ -8,6 +8,9 @@
 // each one whole and unchanged, or not at all. It checks the cluster id and the addressee of each
 // message before anybody else sees it, and says when a connection breaks, because that
 // is how a crashed leader is noticed first.
+//
+// It must carry every field, and call OnIntroduction with both versions on each new connection, because a peer that
+// announces no level is refused. A later release may add messages and fields, so leave the bytes to PeerCodec.
 #ifndef QUORATE_TRANSPORT_H_
 #define QUORATE_TRANSPORT_H_
 

@@ -79,6 +79,7 @@ using TcpListenerOptions = GrpcListenerOptions;
 // A port with an accept loop of our own behind it: it survives running out of descriptors, and will tell
 // protocols apart by their first bytes. Serves RPC methods and, if a transport was made for it, peers. Handlers run on
 // the thread that read the request, and must not block.
+// Several quorums can share one if their cluster ids differ. For more than a few, use a QuorumHost.
 class TcpListener : public RpcServer {
  public:
   // Binds at once, so that a port in use is found out before anything else starts (kInUse).

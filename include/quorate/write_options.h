@@ -38,6 +38,9 @@ struct WriteOptions {
   // often it is written with this id, and each write gets the first one's result. The session comes from
   // QuorumMember::OpenSession; once it has expired, the write fails with kSessionExpired. Another record under a used
   // id fails with kInvalidArgument. An error's "not applied" covers only this call, not earlier ones with the same id.
+  // A sequence below an earlier `settled_below` fails with kRefused and an unknown outcome. kInvalidArgument can answer
+  // the repetition of a record that was applied, because the leader checks `validate` and the options before it looks
+  // for an earlier attempt.
   std::optional<ProposalId> id = {};
 };
 

@@ -24,7 +24,8 @@
 // Where it departs from KRaft and from the Raft paper, and why, is docs/manual/kafka-compatibility.md.
 //
 // The driver stores each ElectionState and carries each Message whole, standings included (quorate/history.h). It
-// proposes nothing while holds_proposals(), and obeys Effects::forget_applied.
+// proposes nothing while holds_proposals(), and obeys Effects::forget_applied. tests/install/raft/main.cc is such a
+// driver. A leader resigns if its disk hangs. If it is only slow, the driver must call TransferLeadership itself.
 //
 // Link quorate::raft. Single-threaded: one thread at a time, in any way the driver likes.
 #ifndef QUORATE_RAFT_CORE_H_

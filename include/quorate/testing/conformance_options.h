@@ -5,7 +5,13 @@
 //
 //   for (const auto& test : LogStoreConformance({.require_all_features = true})) { … }
 //
-// A feature that an adapter offers, but gets wrong, always fails. docs/manual/custom-adapters.md lists the features.
+// A feature that an adapter offers, but gets wrong, always fails. These are the features, and what their lack costs:
+// * Calls of PeerHandler::OnPeerMessagePart: a message that takes longer to arrive than the silence timeout deposes the
+//   leader.
+// * The owner() of each store, unless it is in memory: a node doesn't notice that it was given another node's store.
+// * LogStore::repair, which no case covers: damage in the log stops the node.
+// * LogStore::AdoptQuorumLevel, and FileSystem::IsOnlyName: quorate's own log behind a wrapper doesn't reuse its
+//   segments, so heavy writes are slower.
 #ifndef QUORATE_TESTING_CONFORMANCE_OPTIONS_H_
 #define QUORATE_TESTING_CONFORMANCE_OPTIONS_H_
 

@@ -9,6 +9,10 @@
 //   executor.PostAt(clock.Now() + absl::Seconds(30), [&] { fired = true; });
 //   executor.RunFor(absl::Minutes(1));   // fired is true; the clock shows one minute later
 //
+// To run whole nodes in this way, pass them in QuorumDependencies or NodeDependencies, with an InProcessNetwork. A
+// blocking call would deadlock the one thread, so use BeginControlledShutdown, ShutdownAsync, status() and
+// Consumer::Read instead of their blocking counterparts.
+//
 // Order: tasks run in the order in which they were posted; a timer joins the end of that order when
 // its time has come (several: by time, then by age). Executors of a ManualExecutorFactory share that
 // one order, so each of them is serial and all of them together are, too. No thread pool with a seed

@@ -19,8 +19,16 @@
 //   - answers its clients as a single copy would: every answer to a client must be the one that your own state machine
 //     gives when the committed records are fed to it alone, in an order that clients could have seen.
 //
-// A DiskStateMachine runs on real files, which get only some of the disk faults (docs/manual/testing-your-code.md). Its
-// DigestForComparison takes the place of its snapshot in these checks, and CaptureDigestForComparison must agree.
+// A DiskStateMachine's DigestForComparison takes the place of its snapshot in these checks, and
+// CaptureDigestForComparison must agree. A migration that fails ends the run. The database has real files, which are
+// removed after each seed, and which get only these faults:
+// * a killed process: the files as they were between two calls, uncommitted changes included;
+// * a power failure: the same, or the files as of the last Sync or Install;
+// * a replaced disk, or one that goes back in time: no files, or those of an earlier Sync.
+//
+// So the database never sees a crash inside a call, a torn or reordered write, the effect of a missing fsync, an I/O
+// error, a full disk, a stall, a damaged or removed file, or an Apply while a checkpoint is being made.
+// DiskStateMachineConformance covers the last.
 //
 // Leaders write your scheduled records (StateMachine::NextScheduledRecord), until a run's final checks begin.
 //
@@ -60,6 +68,7 @@ struct SimulatedProcess {
   Random* random = nullptr;
   // Returns a real, temporary directory with what has survived of the earlier lives' database. A DiskStateMachine runs
   // as a database if its factory calls this. It must keep all its files there, and must not store the path in them.
+  // If the factory doesn't call this, its result is treated as a plain StateMachine, and never opened.
   std::function<std::string()> directory = {};
 };
 // Never null. Called once for each life of a process, and for the copies that the simulator compares with.
@@ -118,9 +127,12 @@ struct Stores {
   std::unique_ptr<ElectionStateStore> election_state;
   std::unique_ptr<SnapshotStore> snapshots;  // may be null
 };
+// With your stores, a violation of I-03 or I-12 means that a vote or an acknowledged record wasn't durable, and one of
+// I-28 that reopening a store failed.
 struct StorageAdapter {
   std::function<absl::Status(const SimulatedStorage&)> format = {};  // once for each disk
   // At each start. Where a file is damaged or missing: an error with its path, or that of the directory.
+  // A store with LogStore::repair must repair its log instead.
   std::function<absl::StatusOr<Stores>(const SimulatedStorage&)> open = {};
 };
 // Wraps the simulated transport into yours: a codec, compression, a filter.

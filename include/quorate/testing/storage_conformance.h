@@ -18,7 +18,8 @@
 // store before was destroyed. Crashes aren't part of the suite, because only the adapter's author can cause them.
 //
 // The last case of each suite runs three real members, one of them on the store, through elections, snapshots and a
-// restart (docs/manual/custom-adapters.md). They run on the caller's thread, and wait only through RunUntil.
+// restart (docs/internals/simulator.md). They run on the caller's thread, and wait only through RunUntil. If
+// survives_restart is false, that member is cut off instead of stopped.
 #ifndef QUORATE_TESTING_STORAGE_CONFORMANCE_H_
 #define QUORATE_TESTING_STORAGE_CONFORMANCE_H_
 

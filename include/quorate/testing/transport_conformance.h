@@ -14,7 +14,8 @@
 // transport from a second thread, and bound their wait for that thread in real time.
 //
 // The last check runs three real members on the transport, through elections, snapshots and a restart
-// (docs/manual/custom-adapters.md). Their voters have no directories, so keys must be compared with Matches.
+// (docs/internals/simulator.md). Their voters have no directories, so keys must be compared with Matches. If the
+// transport loses a message, WaitFor waits for it until its deadline. The check tolerates that twice.
 //
 // Not covered, because it can't be provoked through the interface: bounded queues towards a peer that doesn't read
 // (limits::kPeerSendQueueBytesMax), hostile bytes. An adapter with a wire of its own tests those itself.
