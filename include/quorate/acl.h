@@ -8,6 +8,26 @@
 //                   .pattern_type = AclPatternType::kPrefixed, .principal = "User:billing",
 //                   .operation = AclOperation::kRead};
 //   auto results = admin->CreateAcls({read});
+//
+// Kafka's APIs need the same rights as in Kafka, though a response may order the refused items differently. For a share
+// group, working and resetting offsets need READ on the group and the topics, and describing needs DESCRIBE on both.
+// Deleting offsets needs DELETE on the group and READ on the topics, and changing its settings ALTER_CONFIGS on the
+// group.
+//
+// quorate's own calls need these rights:
+//
+//   the methods of admin.proto                              those of the Kafka API with the same purpose
+//   a transfer of the quorum's leadership                   ALTER on the cluster
+//   joining the quorum, forwarding, and brokers' requests   CLUSTER_ACTION on the cluster
+//   Node's calls, Producer and Consumer                     none, because they act as the node
+//
+// Both the receiving node and the controller authorize a forwarded request by the client's principal and address.
+//
+// The HTTP port names only the topics and groups that User:ANONYMOUS may describe, but its totals stay complete. Unless
+// that principal may describe every topic, a problem whose text could name a topic shows only its kind, also in a
+// probe's response. transaction_open also needs every transactional id. The log, `quorate health --bootstrap-server`
+// and Node::CollectMetrics aren't limited in this way.
+//
 // These types only hold data; any thread may use them.
 #ifndef QUORATE_ACL_H_
 #define QUORATE_ACL_H_

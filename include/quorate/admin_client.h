@@ -409,7 +409,8 @@ struct AdminClientOptions {
   std::vector<Endpoint> servers = {};  // tried in turn
   absl::Duration timeout = absl::Seconds(30);
   // If set, the calls from CreateTopics to UnregisterBroker go through it; the later ones only if it
-  // replaces_kafka_sockets. If null, the former reach a QuorumMember over quorate's TCP protocol.
+  // replaces_kafka_sockets. If null, the former reach a QuorumMember over quorate's TCP protocol. With an
+  // InProcessNetwork's MakeRpcClient(), and brokers' addresses as `servers`, no call opens a socket.
   std::unique_ptr<RpcClient> rpc = {};
   ClientSecurity security = {};  // it doesn't apply to `rpc`, so set only one of the two
   // The calls from CreateTopics to UnregisterBroker use gRPC, for servers behind a proxy for gRPC. Not with `rpc` or

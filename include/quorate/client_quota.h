@@ -5,6 +5,14 @@
 //   ClientQuotaChange change{.entity = {.user = QuotaName::Of("alice")},
 //                            .values = {{"producer_byte_rate", 1 << 20}}};
 //   auto results = admin->AlterClientQuotas({change}, false);
+//
+// The most specific quota applies: first one that names the user, then one for the default user, then one without a
+// user. Among quotas that are equal in this, the client id decides in the same order. Under a default quota, each user
+// or client id has its own budget. While a client has to wait, the broker reads no request from its connection.
+//
+// Quotas apply to super users and to the workers of share groups, but not to nodes. Connection rates don't apply to
+// controller listeners, or to the inter-broker listener if clients have another one.
+//
 // These types only hold data; any thread may use them.
 #ifndef QUORATE_CLIENT_QUOTA_H_
 #define QUORATE_CLIENT_QUOTA_H_
@@ -22,7 +30,8 @@
 
 namespace quorate {
 
-// The quota keys for users and client ids. The byte rates are whole numbers.
+// The quota keys for users and client ids. The byte rates are whole numbers. The percentage is of one thread, and
+// counts the decoding and handling of requests.
 inline constexpr absl::string_view kProducerByteRate = "producer_byte_rate";
 inline constexpr absl::string_view kConsumerByteRate = "consumer_byte_rate";
 inline constexpr absl::string_view kRequestPercentage = "request_percentage";

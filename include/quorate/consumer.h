@@ -29,8 +29,10 @@
 //   (*consumer)->Subscribe({"orders"}, {});   // then Poll as above
 //
 // When the node's Shutdown or BeginControlledShutdown begins, a member's Poll fails with kShuttingDown. The member then
-// commits all but its last Poll (with auto_commit) and leaves, without a rebalance callback. If its broker dies or is
-// fenced, the group drops the member at once.
+// commits all but its last Poll (with auto_commit) and leaves, without a rebalance callback, and without waiting for
+// the application's handler. That happens after the producers have finished, and takes at most five seconds, or a fifth
+// of the deadline. If its broker dies or is fenced, the group drops the member at once, and the others take over at
+// their next heartbeat. A member on a fenced broker joins again once that broker is unfenced.
 //
 // If an assigned topic is deleted and created again, Poll reads the new topic from its beginning. With
 // OffsetReset::kError, Poll reports OFFSET_OUT_OF_RANGE instead.
@@ -209,7 +211,8 @@ class Consumer {
   // Blocks until an assigned partition has records, and returns at most max_poll_records. Returns an empty result after
   // `timeout`. With a zero timeout, Poll returns only prefetched records and never blocks, so it also works on a
   // simulated clock. An error concerns either the group or a single partition, for example a partition that doesn't
-  // exist. If the error persists, it is reported again.
+  // exist. If the error persists, it is reported again. The result stays within buffer_bytes, counted before
+  // decompression, unless one batch is larger. Each partition prefetches at least one batch.
   virtual absl::StatusOr<Polled> Poll(absl::Duration timeout) = 0;
 
   // Commits positions for the group. `done` gets OK once the positions are on the disks of all in-sync replicas.
@@ -221,7 +224,8 @@ class Consumer {
 
   // Joins ConsumerOptions::group_id on the classic protocol, with the range and roundrobin assignors. The call replaces
   // an earlier subscription, and can't be combined with Assign. Rebalances proceed only while the application calls
-  // Poll.
+  // Poll. A member that doesn't poll for max_poll_interval leaves the group, and its next Poll calls on_lost and
+  // rejoins. There is no cooperative rebalancing, static membership or subscription by regex.
   virtual absl::Status Subscribe(const std::vector<std::string>& topics, const RebalanceCallbacks& callbacks) = 0;
   // Revokes the partitions, completes the pending commits, and leaves the group. Unsubscribe waits up to five seconds
   // for these steps. It doesn't wait if it is called from a node's callback, or on an executor that the application has

@@ -5,6 +5,25 @@
 //
 // A waiting partition has no leader, so no client can write to it. Once all its replicas are imported and their brokers
 // run, the best log leads. The other replicas then use Kafka's leader epochs to find where they differ from that log.
+// The controller logs event=partition_recovered for these elections.
+//
+// The import brings the records, including those of __transaction_state. `quorate migrate` copies the rest:
+//
+// * Settings. A topic keeps its effective values: cleanup.policy, retention.ms, retention.bytes and each default that
+//   differs in quorate become its own settings. The command warns of a setting that quorate refuses.
+// * Offsets keep their leader epochs and metadata. A repeated run deletes those that Kafka no longer has. If a topic
+//   has gone from Kafka, the command asks you to delete it in quorate.
+// * Share groups keep their start offsets, and their delivery counts begin anew. The command warns of a partition for
+//   which Kafka has no start offset yet.
+// * Groups' settings move from Kafka 4.1 on. A share group also gets each default that differs in quorate. The command
+//   warns of a value outside quorate's bounds, such as group.share.max.record.lock.duration.ms: raise the bound, and
+//   repeat it.
+// * ACLs and quotas are added. A repeated run removes none, but fails while quorate grants a right that Kafka lacks. If
+//   only Kafka has an authorizer, the command needs --skip-acls.
+//
+// The command refuses a topic whose partitions have different numbers of replicas, so reassign such a topic in Kafka
+// first. A dry run fails on the topics, offsets, quotas and ACLs that the real run would refuse, but only warns of
+// running consumers. It doesn't check the coordinators' limits, or the rights to write offsets, settings and ACLs.
 //
 // The header keeps no state, so any thread may use it.
 #ifndef QUORATE_MIGRATION_H_

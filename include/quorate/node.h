@@ -11,6 +11,9 @@
 //   auto image = (*node)->image();                           // topics, partitions, leaders: no lock, no wait
 //   (*node)->Shutdown(absl::Seconds(30));                    // hands its leaderships over first
 //
+// Most programs open a ClusterMember (cluster_member.h), which has a Node inside. Create one yourself for a controller
+// without a broker, or to start from a server.properties (ParseServerProperties, in node_options.h).
+//
 // A host that only wants a replicated log for its own state machine takes QuorumNode (quorum_node.h).
 //
 // Promises: a request that completes with OK is on the disks of a majority and in the active controller's
@@ -22,7 +25,7 @@
 // All methods are thread-safe. Callbacks and publishers run on the node's apply thread ("quorate-apply")
 // unless noted; they may block (others' metadata goes on, and the next call skips to the newest image),
 // and may call every method but Start, Shutdown and the Wait… ones. A callback may destroy the node, which then
-// shuts down in the background (docs/manual/application-process.md).
+// shuts down in the background. A callback or publisher that blocks holds up the node's other callbacks.
 #ifndef QUORATE_NODE_H_
 #define QUORATE_NODE_H_
 
@@ -155,7 +158,7 @@ class Node {
   virtual ~Node() = default;  // = Shutdown(0)
 
   // How long the host should wait before Start: not zero when the last lives on this data directory ended badly, soon
-  // one after the other (docs/manual/operations.md). Nobody waits but the host: `quorate server` does, and a host whose
+  // one after the other (docs/manual/recover.md). Nobody waits but the host: `quorate server` does, and a host whose
   // supervisor has a backoff of its own, or that is killed on purpose, need not. A node that is destroyed instead of
   // started doesn't count.
   [[nodiscard]] virtual absl::Duration start_backoff() const = 0;
@@ -183,6 +186,8 @@ class Node {
   // images in between are skipped and their deltas merged. After a start that begins when this node has all that was
   // committed by then. Returns an id for RemovePublisher; once
   // that returned, the publisher isn't running and never runs again (unless called from it).
+  // delta.everything is also set after a snapshot. A publisher only watches: a node that is cut off keeps an image in
+  // which it leads. To act as a partition's sole owner, use a DataPlane.
   virtual uint64_t AddPublisher(std::shared_ptr<MetadataPublisher> publisher) = 0;
   virtual void RemovePublisher(uint64_t id) = 0;
 
@@ -228,10 +233,11 @@ class Node {
   [[nodiscard]] virtual std::vector<Endpoint> bound_endpoints() const = 0;
   [[nodiscard]] virtual std::vector<Endpoint> advertised_endpoints() const = 0;
 
-  // Blocks until any one node may stop or lose its disk (docs/manual/monitoring.md). Wait for this, on any node, before
+  // Blocks until any one node may stop or lose its disk (docs/manual/change.md). Wait for this, on any node, before
   // you restart or replace the next one. A timeout of zero checks once, as /health/in-sync does. A check that is under
   // way at the timeout ends first, which takes some seconds beside a silent broker.
-  // A topic that is meant to have one replica doesn't hold this up, and loses its records with that disk.
+  // A topic that is meant to have one replica doesn't hold this up, and loses its records with that disk. A topic that
+  // grows with the cluster does, until it has its second copy.
   virtual absl::Status WaitUntilInSync(absl::Duration timeout) = 0;
 };
 

@@ -119,7 +119,7 @@ struct NodeOptions {
   // ---- The controller ---------------------------------------------------------------------------
   // metadata.max.idle.interval.ms: an idle active controller writes an empty record this often (KIP-835); 0: never.
   absl::Duration metadata_idle_interval = absl::Milliseconds(500);
-  // quorate.version.max: as active controller, this node raises quorate.version no further (docs/manual/operations.md).
+  // quorate.version.max: as active controller, this node raises quorate.version no further (docs/manual/upgrade.md).
   // A value below kQuorateVersionMin counts as that level.
   int16_t quorate_version_max = kQuorateVersionMax;
   // Requests that wait for a leader on this node; over it the answer is kOverloaded.

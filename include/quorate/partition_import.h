@@ -16,7 +16,11 @@
 //
 // A topic that waits for its import (quorate/migration.h) keeps Kafka's leader epochs, and its replicas may differ. For
 // any other topic, import the same directory on every replica's node before you start any of those nodes. Otherwise the
-// replicas may never agree, or an empty replica might become the leader.
+// replicas may never agree, or an empty replica might become the leader. In such a topic, all imported batches get
+// leader epoch 0.
+//
+// A segment may end in bytes that are no records, because its file was preallocated or reused. The import drops that
+// tail, unless the next segment or Kafka's high watermark shows that records belong there.
 #ifndef QUORATE_PARTITION_IMPORT_H_
 #define QUORATE_PARTITION_IMPORT_H_
 
@@ -45,7 +49,9 @@ struct PartitionImport {
 
   FileSystem* files = nullptr;             // null means PosixFileSystem()
   std::shared_ptr<LogSink> log_sink = {};  // null means NullLogSink()
-  // Warns instead of refusing an internal topic, or a replicated log that ends above Kafka's high watermark.
+  // Warns instead of refusing an internal topic, or a replicated log that ends above Kafka's high watermark. The
+  // source may also be a copy of a quorate node. One beside the journal of a node that wasn't stopped gracefully needs
+  // this flag too.
   bool force = false;
 };
 

@@ -14,7 +14,8 @@
 // Guarantees: a record that completes with OK is stored on the replicas that `acks` requires. The records that one
 // thread sends to one partition are stored in order. With idempotence, retries store no duplicates. After a leader
 // change the producer retries, and fails the record only when the delivery timeout expires. OutcomeOf(status) then says
-// whether the record may have been stored anyway.
+// whether the record may have been stored anyway, and the error names the last cause, such as a full disk. Within that
+// timeout, the producer also waits until enough brokers have registered for a new topic.
 //
 // Memory is bounded: a record counts against buffer_bytes until its callback begins. When the buffer is full, Send
 // waits for room, and TrySend returns kOverloaded.
@@ -23,7 +24,7 @@
 // Callbacks run on the node's apply thread, or on their own (NodeOptions::separate_client_callbacks). A callback
 // may call Send. Once the node is shut down, every callback has run, and a later Send fails at once with kShuttingDown.
 // The producer may outlive its node. The node's Shutdown first waits up to five seconds for the pending records and for
-// a commit in flight, and aborts an open transaction.
+// a commit in flight, but at most a fifth of its deadline, and aborts an open transaction.
 #ifndef QUORATE_PRODUCER_H_
 #define QUORATE_PRODUCER_H_
 
@@ -151,7 +152,8 @@ class Producer {
   // it means that a newer producer has taken over the transactional id. After any other error, begin a new transaction.
 
   // Begins a transaction. Wait until `done` has run with OK before you send records. The first BeginTransaction fences
-  // earlier producers with the same transactional id, and aborts their open transaction.
+  // earlier producers with the same transactional id, and aborts their open transaction. After a restart, begin and
+  // abort an empty transaction before the first Poll, so that a transaction that was left open holds up no consumer.
   virtual void BeginTransaction(TransactionDone done) = 0;
   // Waits for the transaction's records, then commits the transaction. If a record has failed, the call aborts instead.
   // Either way, the transaction ends. After an error, OutcomeOf(status) says whether the commit may have succeeded.

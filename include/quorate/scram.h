@@ -6,6 +6,16 @@
 //
 //   auto admin = quorate::ParseScramUser("SCRAM-SHA-512=[name=admin,password=secret]", quorate::SystemRandom());
 //   absl::Status stored = quorate::FormatScramUsers(files, options.metadata_dir(), {*admin});
+//
+// A user can log in on every listener that enables its mechanism. Deleting a credential closes its connections, except
+// those of the nodes' own user, so that you can add that user again. A new password closes nothing, except on a node
+// that learns it from a snapshot, which can't tell it from a deletion.
+//
+// A connection has one login attempt. Unknown users and wrong passwords get the same refusal, and an unknown user gets
+// a made-up salt that looks like a real one. That salt derives from the quorum's history id, which the nodes log, and
+// which a recovery changes. A node has no history id on your own adapters, or while it repairs its log at a start. It
+// then derives the salt from the cluster id, so choose a random cluster id.
+//
 // Calls may come from any thread.
 #ifndef QUORATE_SCRAM_H_
 #define QUORATE_SCRAM_H_
