@@ -360,6 +360,9 @@ int RunAcls(const AclsArgs& args, const Context& context) {
 
 void AddAclsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand("acls", "List, add and remove ACLs (kafka-acls.sh)");
+  command->footer(
+      "Without a principal, the command refuses --allow-host, --deny-host, --operation, --producer and\n"
+      "--consumer. Kafka's tool ignores them with --remove, and deletes all of the resource's ACLs.");
   auto args = std::make_shared<AclsArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);

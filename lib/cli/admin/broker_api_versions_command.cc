@@ -88,6 +88,7 @@ int Run(const VersionsArgs& args, const Context& context) {
 void AddBrokerApiVersionsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand(
       "broker-api-versions", "Show the API versions that each broker supports (kafka-broker-api-versions.sh)");
+  command->footer("Unlike Kafka's tool, the command prints UNSUPPORTED only for the APIs that quorate knows.");
   auto args = std::make_shared<VersionsArgs>();
   AddBrokerOptions(command, &args->connection);
   AddOutputOption(command, &args->format);

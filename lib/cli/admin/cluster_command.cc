@@ -170,15 +170,18 @@ void AddClusterCommand(CLI::App* app, Context* context) {
   add("cluster-id", "Print the cluster's id", &PrintId);
   add("list-endpoints", "List the endpoints of the brokers, or of the controllers with --bootstrap-controller",
       &ListEndpoints)
+      ->footer("Unlike Kafka's tool, the command prints every listener.")
       ->add_flag("--include-fenced-brokers", args->fenced, "Also list fenced brokers");
   AddRebalanceCommand(cluster, context);
   add("unregister", "Unregister a broker that won't come back", &Unregister)
+      ->footer("A broker that still runs registers again.")
       ->add_option("--id,-i", args->id, "The broker's id")
       ->type_name("N")
       ->required()
       ->transform(WholeNumber(0, INT32_MAX));
   add("confirm-recovery", "After a recovery: accept the restored settings, and resume retention and compaction",
-      &ConfirmRecovery);
+      &ConfirmRecovery)
+      ->footer("This is the last step of a recovery. It needs ALTER on the cluster.");
 }
 
 }  // namespace quorate::cli

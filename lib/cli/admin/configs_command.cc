@@ -320,6 +320,12 @@ void AddEntityOptions(CLI::App* command, ConfigsArgs* args, EntityOptions* entit
 void AddConfigsCommand(CLI::App* app, Context* context) {
   CLI::App* command =
       app->add_subcommand("configs", "Show and change settings, quotas and SCRAM users (kafka-configs.sh)");
+  command->footer(
+      "To set a SCRAM password, give --alter, --user and --add-config with SCRAM-SHA-512=[password=PASSWORD]. The\n"
+      "quota of an IP address is connection_creation_rate. With --broker-logger, a setting is LOGGER=LEVEL.\n"
+      "--describe without --all accepts a missing topic.\n\n"
+      "Unlike Kafka's tool, the command keeps brackets within a password, and refuses a password that contains\n"
+      "iterations= or another credential. The entity type client-metrics is missing.");
   auto args = std::make_shared<ConfigsArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);

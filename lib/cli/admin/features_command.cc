@@ -88,6 +88,11 @@ int ChangeFeatures(const FeaturesArgs& args, FeatureAction action, const Context
 
 void AddFeaturesCommand(CLI::App* app, Context* context) {
   CLI::App* features = app->add_subcommand("features", "Show and change the levels of features (kafka-features.sh)");
+  features->footer(
+      "The command shows the cluster's levels, and those that the responding node supports. Epoch is always a\n"
+      "dash. A quorate cluster has one metadata.version, and its quorate.version rises by itself and never falls.\n"
+      "Kafka's version-mapping and feature-dependencies are under quorate storage, and --node-id and --unsafe are\n"
+      "missing.");
   features->require_subcommand(0, 1);
   auto args = std::make_shared<FeaturesArgs>();
   AddConnectionOptions(features, &args->connection);

@@ -104,6 +104,7 @@ int RunLogDirs(const LogDirsArgs& args, const Context& context) {
 
 void AddLogDirsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand("log-dirs", "Show the brokers' disk usage (kafka-log-dirs.sh)");
+  command->footer("Unlike Kafka's tool, the command also prints each disk's size.");
   auto args = std::make_shared<LogDirsArgs>();
   AddConnectionOptions(command, &args->connection);
   // Only brokers have log directories. So --bootstrap-controller is hidden from --help. It is still parsed, so that

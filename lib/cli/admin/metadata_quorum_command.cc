@@ -251,6 +251,10 @@ void AddChanges(CLI::App* command, const std::shared_ptr<QuorumArgs>& connection
   CLI::App* addition =
       AddChange(command, "add-controller", "Make the controller of --command-config a voter, once it has caught up",
                 &RunAddController, connection, add, context);
+  addition->footer(
+      "Reads the new controller's metadata directory. With --env, it adds the container's node, and\n"
+      "--command-config only holds the login. The default timeout is 60 s. With --dry-run, the exit code 0 means\n"
+      "that the change would be accepted now.");
   AddEnvFlag(addition, &add->env);
   addition->add_flag("--dry-run", add->dry_run, "Only say whether it could be done now");
 
@@ -271,7 +275,8 @@ void AddChanges(CLI::App* command, const std::shared_ptr<QuorumArgs>& connection
   auto transfer = std::make_shared<QuorumChangeArgs>();
   AddChange(command, "transfer-leadership", "Hand leadership of the quorum over", &RunTransferLeadership, connection,
             transfer, context)
-      ->add_option("--to", transfer->to, "The node.id of the voter that shall lead; else whoever is best prepared")
+      ->add_option("--to", transfer->to,
+                   "The node.id of the voter that shall lead [the best by priority, then log length]")
       ->type_name("N")
       ->transform(WholeNumber(0, INT32_MAX));
 }
@@ -296,6 +301,11 @@ void AddMetadataQuorumCommand(CLI::App* app, Context* context) {
   AddConnectionOptions(command, &args->connection);
   command->add_flag("--grpc", args->connection.use_grpc, "Speak gRPC, for members behind a proxy for gRPC");
   CLI::App* describe = command->add_subcommand("describe", "Describe the state of the quorum");
+  describe->footer(
+      "--status may add lines to those of Kafka's tool. CommittedVoters and PendingChange show a voter change's\n"
+      "previous voters and its progress. LeaderDiskAgeMs is the age of the leader's oldest unfinished write, so\n"
+      "it grows while a disk hangs. LeaderApplyAgeMs says how long the leader has been applying the current\n"
+      "records.");
   // As in Kafka's tool, the address comes before the word describe; here it may also come after it.
   describe->fallthrough();
   AddOutputOption(describe, &args->format);
@@ -305,6 +315,7 @@ void AddMetadataQuorumCommand(CLI::App* app, Context* context) {
   describe->callback([args, context] { context->exit_code = RunDescribe(*args, *context); });
   AddChanges(command, args, context);
   command->add_subcommand("compare", "Compare the states of an embedded quorum's members")
+      ->footer("Prints the digest of each node's state, and exits with 1 unless all agree.")
       ->fallthrough()
       ->callback([args, context] { context->exit_code = RunCompareMembers(args->connection, *context); });
 }

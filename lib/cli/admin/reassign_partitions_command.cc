@@ -402,6 +402,12 @@ absl::Status RunReassign(const ReassignArgs& args, const Context& context) {
 void AddReassignPartitionsCommand(CLI::App* app, Context* context) {
   CLI::App* command =
       app->add_subcommand("reassign-partitions", "Move replicas as a JSON file says (kafka-reassign-partitions.sh)");
+  command->footer(
+      "The command differs from Kafka's tool in these ways. It refuses an unknown broker as a target, and accepts\n"
+      "a stopped one with a warning. --generate accepts a mix of brokers with and without racks. It writes\n"
+      "log_dirs as \"any\", except in the rollback file of replicas that it moves between directories. It refuses a\n"
+      "file with an unknown key, except \"comment\", the \"offset\" of delete-records, and keys that begin with an\n"
+      "underscore.");
   auto args = std::make_shared<ReassignArgs>();
   AddConnectionOptions(command, &args->connection);
   command->add_flag("--generate", args->generate, "Propose a reassignment file; changes nothing");

@@ -575,6 +575,7 @@ void AddMoveOptions(CLI::App* command, MoveOptions* options) {
 
 void AddDecommissionCommand(CLI::App* brokers, ConnectionArgs* connection, OutputFormat* format, Context* context) {
   CLI::App* command = brokers->add_subcommand("decommission", "Move all replicas off a broker");
+  command->footer("Needs DESCRIBE on the cluster and on all topics, because unauthorized topics are hidden.");
   auto args = std::make_shared<MoveArgs>();
   AddConnectionOptions(command, connection);
   AddOutputOption(command, format);
@@ -596,6 +597,7 @@ void AddDecommissionCommand(CLI::App* brokers, ConnectionArgs* connection, Outpu
 
 void AddRebalanceCommand(CLI::App* cluster, Context* context) {
   CLI::App* command = cluster->add_subcommand("rebalance", "Spread replicas and leaders evenly over the brokers");
+  command->footer("Needs DESCRIBE on the cluster and on all topics, because unauthorized topics are hidden.");
   auto args = std::make_shared<MoveArgs>();
   auto connection = std::make_shared<ConnectionArgs>();
   AddConnectionOptionsWithShortNames(command, connection.get());

@@ -451,6 +451,17 @@ int RunTopics(const TopicsArgs& args, const Context& context) {
 
 void AddTopicsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand("topics", "Create, list, describe and delete topics (kafka-topics.sh)");
+  command->footer(
+      "Without a majority of the controllers, --list and --describe print the node's own metadata after two\n"
+      "seconds, with a warning that it may be stale. Without DESCRIBE on the cluster and all topics, the filters\n"
+      "of --describe warn that topics may be hidden.\n\n"
+      "Regular expressions have ECMAScript's syntax, without Java's inline flags, \\p, \\Q, lookbehind, nested\n"
+      "classes and commas. One with a lookahead or a backreference is refused if matching a name takes over ten\n"
+      "million steps. With --delete, an expression matches no internal topic.\n\n"
+      "The command differs from Kafka's tool in these ways. A legal topic name matches only itself, so the dot in\n"
+      "email.send is no wildcard. Settings are printed as they were typed, and without DESCRIBE_CONFIGS,\n"
+      "--describe shows none instead of failing. An offline partition's only replica may stay in the ISR, and the\n"
+      "filters count it as out of sync. --topic-id and --delete-config are missing.");
   auto args = std::make_shared<TopicsArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);

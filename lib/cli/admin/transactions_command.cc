@@ -274,6 +274,7 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
   add_partition(add("describe-producers", "List the producers of a partition", DescribePartitionProducers), true);
   CLI::App* find = add_partition(
       add("find-hanging", "Find open transactions that no coordinator will end", FindHangingTransactions), false);
+  find->footer("Unlike Kafka's tool, the command searches everywhere if you give neither a topic nor a broker.");
   find->add_option("--broker-id", args->broker, "Search this broker's replicas, instead of the leaders")
       ->type_name("ID")
       ->transform(WholeNumber(0, INT32_MAX));
@@ -282,6 +283,7 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
       ->type_name("MINUTES")
       ->transform(WholeNumber(0, INT32_MAX));
   add_partition(add("abort", "Abort a hanging transaction in one partition", AbortOneTransaction), true)
+      ->footer("The abort affects one partition, so use it only on transactions that find-hanging reports.")
       ->add_option("--start-offset", args->start_offset, "The first offset of the transaction")
       ->type_name("OFFSET")
       ->transform(WholeNumber(0, INT64_MAX))

@@ -70,7 +70,9 @@ void AddConnectionOptionsTo(CLI::App* command, ConnectionArgs* args, bool has_sh
   const auto names = [has_short_names](const char* short_name, const char* name) {
     return has_short_names ? absl::StrCat(short_name, ",", name) : std::string(name);
   };
-  command->add_option(names("-b", "--bootstrap-server"), args->bootstrap_server, "Brokers to ask, tried in turn")
+  command
+      ->add_option(names("-b", "--bootstrap-server"), args->bootstrap_server,
+                   "Nodes to ask, tried in turn; a prefix like PLAINTEXT:// is ignored")
       ->type_name("HOST:PORT,...");
   command
       ->add_option(names("-C", "--bootstrap-controller"), args->bootstrap_controller,
@@ -78,9 +80,9 @@ void AddConnectionOptionsTo(CLI::App* command, ConnectionArgs* args, bool has_sh
       ->type_name("HOST:PORT,...");
   command
       ->add_option(names("-c", "--command-config"), args->command_config,
-                   "Properties of a Kafka client: its security, and default.api.timeout.ms")
+                   "A Kafka client's properties: security.protocol, ssl.*, sasl.*, default.api.timeout.ms")
       ->type_name("FILE");
-  AddTimeoutOptionTo(command, args, "--timeout-ms", "How long to try [15000]", kTimeoutMsMax);
+  AddTimeoutOptionTo(command, args, "--timeout-ms", "How long to retry each request [15000]", kTimeoutMsMax);
 }
 
 }  // namespace

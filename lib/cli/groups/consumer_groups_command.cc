@@ -464,12 +464,24 @@ void AddGroupsFlags(CLI::App* command, bool shares, Context* context) {
 void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand(
       "consumer-groups", "Show consumer groups and their lag, delete them, reset offsets (kafka-consumer-groups.sh)");
+  command->footer(
+      "--describe only warns of an offline partition or an unknown lag, and exits with 0, so let scripts check\n"
+      "quorate health too. --delete takes an empty group of any type.\n\n"
+      "The CSV file of --from-file may have a header, and tabs as separators. If a group in it doesn't exist,\n"
+      "--all-groups fails for that group, while --group creates it. If a name begins like a spreadsheet's\n"
+      "formula, or has control characters or bytes that aren't UTF-8, --export writes an apostrophe before it,\n"
+      "and escapes it as in C. --from-file reads that back.\n\n"
+      "Unlike Kafka's tool, the command refuses a negative --to-offset, and splits a reset's commit if it is too\n"
+      "large. --members has no column UPGRADED, and --type and --validate-regex are missing.");
   AddGroupsFlags(command, /*shares=*/false, context);
 }
 
 void AddShareGroupsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand(
       "share-groups", "Show share groups and their lag, delete them, reset offsets (kafka-share-groups.sh)");
+  command->footer(
+      "A reset sets the group's start offset, and all records from there on are delivered, also the finished\n"
+      "ones. --delete refuses a consumer group.");
   AddGroupsFlags(command, /*shares=*/true, context);
 }
 

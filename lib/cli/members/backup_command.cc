@@ -183,16 +183,26 @@ void AddBackupCommand(CLI::App* app, Context* context) {
 
   CLI::App* create =
       backup->add_subcommand("create", "Copy the state of a running member, group or Raft topic, or a stopped node");
+  create->footer(
+      "For a QuorumMember, --bootstrap-server is enough. Add --group for a group of a QuorumHost, or --topic for\n"
+      "sharded state. These nodes must run. A broker or controller must be stopped, and --config or --env names\n"
+      "it.");
   create->add_option("backup", args->backup, "A new directory on this machine")->type_name("DIR")->required();
   AddOwnerOptions(create, args.get());
   create->callback([args, context] { context->exit_code = CreateBackup(*args, *context); });
 
   CLI::App* verify = backup->add_subcommand("verify", "Read a whole backup, and show what it holds");
+  verify->footer("Exits with 1 if the backup is unusable.");
   verify->add_option("backup", args->backup, "The backup")->type_name("DIR")->required();
   verify->callback([args, context] { context->exit_code = VerifyAnyBackup(args->backup, *context); });
 
   CLI::App* restore = backup->add_subcommand(
       "restore", "Prepare a stopped member, group or node from a backup, or create a Raft topic");
+  restore->footer(
+      "For a QuorumMember, stop the node, and give an empty directory to --to. For a group of a QuorumHost, stop\n"
+      "one node, and give its directory to --to. For sharded state, the nodes must run and lack the --topic. A\n"
+      "broker or controller must be stopped, with empty directories, and --config or --env names it.\n\n"
+      "The command reads the whole backup, and exits with 1 if it is unusable.");
   restore->add_option("backup", args->backup, "The backup")->type_name("DIR")->required();
   AddOwnerOptions(restore, args.get());
   restore->add_option("--to", args->member.path, "The member's or the host's storage.path")

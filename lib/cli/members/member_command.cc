@@ -47,7 +47,11 @@ void AddGroupOption(CLI::App* command, std::string* group) {
 void AddVoterCommands(CLI::App* member, Context* context) {
   auto args = std::make_shared<VoterArgs>();
   CLI::App* list = member->add_subcommand("list", "Show the voters and observers of running processes");
+  list->footer(
+      "The voters are those of QuorumMember nodes, of a group of a QuorumHost, or a cluster's controllers.\n"
+      "Without --group, the command shows all groups of each QuorumHost that you name.");
   CLI::App* set = member->add_subcommand("set", "Add and remove voters, one at a time, until they are these");
+  set->footer("After an error, you can repeat the command. It moves no broker's replicas.");
   for (CLI::App* command : {list, set}) {
     AddConnectionOptions(command, &args->connection);
     AddGroupOption(command, &args->group);
@@ -67,6 +71,10 @@ void AddSurvivorCommands(CLI::App* member, Context* context) {
   CLI::App* inspect = member->add_subcommand("inspect", "Show and compare the logs of stopped processes");
   CLI::App* recover =
       member->add_subcommand("recover", "After losing most voters: form a new quorum from the survivors");
+  recover->footer(
+      "The nodes must be stopped, except with --topic. Without --execute or --rejoin, the command only shows what\n"
+      "would be lost. Given several survivors, it picks the best log, and makes the others rejoin. On a\n"
+      "QuorumHost, a rejoin erases the replica, so it is always a command of its own.");
   for (CLI::App* command : {inspect, recover}) {
     command->add_option("directories", args->paths, "Each survivor's storage.path, or its metadata directory")
         ->type_name("DIR");

@@ -149,6 +149,7 @@ int RunMigrate(const MigrateArgs& args, const Context& context) {
 void AddMigrateCommand(CLI::App* app, Context* context) {
   CLI::App* command =
       app->add_subcommand("migrate", "Copy topics, settings, groups' offsets, ACLs and quotas from Kafka");
+  command->footer("--from and --from-config reach Kafka, and --bootstrap-server and --command-config reach quorate.");
   auto args = std::make_shared<MigrateArgs>();
   AddBrokerOptions(command, &args->connection);
   command->add_option("--from", args->from, "Brokers of the running Kafka, whose consumers have stopped")

@@ -127,6 +127,7 @@ void AddLogDirsImport(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand(
       "import-log-dirs",
       "After quorate migrate: import all records of a Kafka broker; stop that broker and this node first");
+  command->footer("Exits with 1 while a replica of the node still lacks its import.");
   auto args = std::make_shared<LogDirsImportArgs>();
   command->add_option("directories", args->directories, "The log.dirs of the Kafka broker that this node replaces")
       ->type_name("DIRECTORY")

@@ -587,6 +587,14 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
 void AddConsoleConsumerCommand(CLI::App* app, Context* context) {
   CLI::App* command =
       app->add_subcommand("console-consumer", "Print the records of a topic (kafka-console-consumer.sh)");
+  command->footer(
+      "The formatter properties include print.key, print.timestamp, print.partition, print.offset and\n"
+      "print.headers. With --output json, each record is one object, with \"valueBase64\" for a value that isn't\n"
+      "UTF-8. group.id and auto.offset.reset may also be given as properties. An unknown property is an error on\n"
+      "the command line, but only a warning in a file. ssl.enabled.protocols is ignored.\n\n"
+      "The command waits for a missing topic, and doesn't create it. Unlike Kafka's tool, it creates no group\n"
+      "without --group, reads only committed records by default, and doesn't commit a record that it has failed\n"
+      "to print.");
   auto args = std::make_shared<ConsumerArgs>();
   AddKafkaOptions(command, &args->kafka, "consumer");
   AddOutputOption(command, &args->format);

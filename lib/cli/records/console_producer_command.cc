@@ -363,6 +363,10 @@ void AddFlagsOfKafka(CLI::App* command, ProducerArgs* args) {
 void AddConsoleProducerCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand(
       "console-producer", "Write the lines of the standard input to a topic (kafka-console-producer.sh)");
+  command->footer(
+      "The reader properties include parse.key, key.separator, parse.headers and null.marker. The command strips\n"
+      "Windows line ends and a byte order mark, and passes all other bytes on. An unknown property is an error on\n"
+      "the command line, but only a warning in a file. ssl.enabled.protocols is ignored.");
   auto args = std::make_shared<ProducerArgs>();
   AddKafkaOptions(command, &args->kafka, "producer");
   AddOutputOption(command, &args->format);

@@ -120,6 +120,9 @@ int RunGetOffsets(const OffsetsArgs& args, const Context& context) {
 
 void AddGetOffsetsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand("get-offsets", "Show the offsets of partitions (kafka-get-offsets.sh)");
+  command->footer(
+      "Where there is no offset, the command prints the topic and the partition without one, while Kafka's tool\n"
+      "prints nothing. The values of --time from -4 down, which concern tiered storage, are missing.");
   auto args = std::make_shared<OffsetsArgs>();
   AddBrokerOptions(command, &args->connection);
   AddOutputOption(command, &args->format);

@@ -144,8 +144,15 @@ int RunDev(const DevArgs& args, const Context& context) {
 
 void AddDevCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand("dev", "Run a cluster on this machine, for development");
+  command->footer(
+      "All nodes run in one process. Without --dir, the data are temporary and aren't synced. A cluster that was\n"
+      "created with --secure needs that flag at each restart. --override refuses the keys for ids, listeners,\n"
+      "directories and security.\n\n"
+      "If --host is an IP address other than 0.0.0.0, the nodes listen only there. With a name such as\n"
+      "host.docker.internal, other machines can connect, and several nodes must be able to reach each other under\n"
+      "that name. The status page stays on 127.0.0.1.");
   auto args = std::make_shared<DevArgs>();
-  command->add_option("--nodes", args->nodes, "The number of nodes [1]")
+  command->add_option("--nodes", args->nodes, "The number of nodes, at most 9 [1]")
       ->type_name("N")
       ->transform(WholeNumber(1, kDevNodesMax));
   command

@@ -186,6 +186,9 @@ int RunHealth(const HealthArgs& args, const CLI::App& program, const Context& co
 
 void AddHealthCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand("health", "List a cluster's problems, each with its remedy");
+  command->footer(
+      "A QuorumMember or a QuorumHost reports only its own problems, so name all of them in --url. For a URL with\n"
+      "HTTPS, --command-config gives the TLS settings.");
   auto args = std::make_shared<HealthArgs>();
   AddConnectionOptions(command, &args->connection);
   args->connection.timeout_ms = kHealthTimeoutMs;

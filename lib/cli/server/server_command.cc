@@ -491,6 +491,15 @@ int RunServer(const ServerArgs& args, const Context& context) {
 void AddServerCommand(CLI::App* app, Context* context) {
   CLI::App* command =
       app->add_subcommand("server", "Run a node: a controller, a broker, or both (kafka-server-start.sh)");
+  command->footer(
+      "The node runs in the foreground, and logs \"ready\" when the quorum has a leader and the broker is unfenced.\n"
+      "With --env, FILE is optional.\n\n"
+      "SIGTERM, SIGINT and SIGHUP (unless ignored) stop the node gracefully: it hands over its partitions and the\n"
+      "quorum's leadership, or gives that up within seconds if there is no successor. It then exits with 0. It\n"
+      "exits with 1 if it couldn't start, halted itself, or didn't finish the hand-over within\n"
+      "--shutdown-timeout-ms. A timeout of 0 skips the hand-over. A second signal kills the node at once, with\n"
+      "the exit code 128 + signal.\n\n"
+      "Unlike Kafka's script, the command has no -daemon, and ignores JVM variables such as KAFKA_HEAP_OPTS.");
   auto args = std::make_shared<ServerArgs>();
   command->add_option("FILE", args->config, "The node's properties file, as Kafka's server.properties");
   command->add_flag("--env", args->env,

@@ -151,9 +151,13 @@ namespace {
 
 void AddFormat(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand("format", "Prepare a node's data directories for their first start");
+  command->footer(
+      "A broker needs none of --standalone, --initial-controllers and --no-initial-controllers, and neither does\n"
+      "a node whose file has controller.quorum.voters. --add-scram also takes iterations, or salt and\n"
+      "saltedpassword. In a container, --env replaces --config or adds to it.");
   auto args = std::make_shared<FormatArgs>();
   AddConfigOptions(command, args.get());
-  command->add_option("-t,--cluster-id", args->cluster_id, "The cluster's id, from quorate storage random-uuid")
+  command->add_option("-t,--cluster-id", args->cluster_id, "The cluster's id: any readable text, the same on all nodes")
       ->type_name("ID")
       ->required();
   command->add_flag("-g,--ignore-formatted", args->ignore_formatted, "Leave formatted directories as they are");
@@ -168,7 +172,9 @@ void AddFormat(CLI::App* storage, Context* context) {
       ->add_option("-r,--release-version", args->versions.release,
                    "A Kafka release; accepted for Kafka's scripts, but has no effect")
       ->type_name("RELEASE");
-  command->add_option("-f,--feature", args->versions.features, "The level of a feature; may be repeated")
+  command
+      ->add_option("-f,--feature", args->versions.features,
+                   "Accepted for Kafka's scripts, but every cluster has the same features")
       ->type_name("FEATURE=LEVEL")
       ->allow_extra_args(false);
   command
@@ -181,6 +187,7 @@ void AddFormat(CLI::App* storage, Context* context) {
 
 void AddInfo(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand("info", "Show what a node's data directories hold");
+  command->footer("Prints each directory's identity, and exits with 1 if it finds a problem.");
   auto args = std::make_shared<InfoArgs>();
   AddConfigOptions(command, args.get());
   AddOutputOption(command, &args->format);
