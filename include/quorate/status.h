@@ -9,7 +9,7 @@
 //   if (auto leader = LeaderHintFrom(s)) ConnectTo(*leader);   // who to ask instead
 //
 // The detail survives gRPC: an error reads the same in process and across the network. The table of
-// reasons, with the code that each comes with, is docs/manual/errors.md.
+// reasons, with the code that each comes with, is docs/manual/errors.md. It is generated from their comments.
 #ifndef QUORATE_STATUS_H_
 #define QUORATE_STATUS_H_
 
@@ -30,39 +30,79 @@ enum class Outcome : uint8_t {
   kUnknown,     // perhaps: it was on its way when we lost sight of it
 };
 
-// Why, in one word. Stable: names are part of the interface, values are not.
+// Why, in one word. Stable: names are part of the interface, values are not. Those from kChangePending to kNoEndpoint
+// say why the voter set isn't changed (KIP-853 has one error for most of these).
 enum class Reason : uint8_t {
+  // No other reason fits. See the message.
   kUnspecified,
-  kInvalidArgument,   // the caller's input; the message says what is allowed
-  kNotLeader,         // this node doesn't lead; see the leader hint
-  kNoLeader,          // no leader is known: a majority of voters can't be reached, or an election runs
-  kLeadershipLost,    // it led when the call began, and no longer
-  kEpochMismatch,     // the caller expected another epoch
-  kDeadlineExceeded,  // the call's own deadline passed
-  kOverloaded,        // a bounded queue is full; the message names the limit
-  kTooLarge,          // larger than a limit of limits.h
-  kShuttingDown,      // this node is stopping
-  kHalted,            // this node stopped itself; Describe() has the cause
-  kUnreachable,       // the other side can't be connected to
-  kWrongCluster,      // cluster ids differ
-  kWrongReplica,      // meant for another node or data directory
-  kStorage,           // the disk said no
-  kCorruption,        // bytes that can't be right, with file and offset
-  kNotFormatted,      // the data directory was never formatted
-  kInUse,             // somebody else holds it: directory, port
-  kRefused,           // a rule of the metadata says no; see KafkaErrorOf
-  // Why the voter set isn't changed (KIP-853 has one error for most of these).
-  kChangePending,       // another change is under way, or its record isn't committed yet
-  kLeaderNotReady,      // the leader hasn't committed a record of its own epoch yet
-  kVoterExists,         // that id votes already, on another data directory
-  kVoterNotFound,       // no such voter
-  kVoterRemoved,        // it was removed, and asks to be let in again by itself
-  kNotCaughtUp,         // it doesn't fetch, or not fast enough
-  kUnsupportedVersion,  // its build doesn't support the kraft.version in force
-  kUnsafeChange,        // too few of the remaining voters are alive to go on
-  kNoEndpoint,          // a voter has no endpoint in the voter set, so that another one couldn't reach it
-  kDiskFull,            // too little room on the file system; goes on by itself once there is more
-  kSessionExpired,      // the quorum has forgotten the proposal's client session; open another
+  // The caller's input is wrong. The message names the allowed values.
+  kInvalidArgument,
+  // This node isn't the leader. Follow the leader hint. If your own node is unsound (docs/manual/recover.md), a read on
+  // it fails with this reason too, and isn't retriable.
+  kNotLeader,
+  // No leader is known: an election is running, or a majority of the voters is unreachable.
+  kNoLeader,
+  // The node led when the call began, and no longer does. Check the outcome.
+  kLeadershipLost,
+  // This node doesn't lead the `expected_epoch`, or the context of `while_leading` has ended.
+  kEpochMismatch,
+  // The call's own deadline has passed. Check the outcome.
+  kDeadlineExceeded,
+  // A bounded queue is full, and the message names its limit. Or the proposal or read can't be finished within its
+  // timeout. Slow down.
+  kOverloaded,
+  // The input exceeds a limit (docs/manual/limits.md).
+  kTooLarge,
+  // The node is stopping. Use another one. The error is retriable only if it comes from a remote node.
+  kShuttingDown,
+  // This node has stopped itself. Describe() has the cause.
+  kHalted,
+  // The peer or the new voter can't be reached. Check its process, address and firewall. At a start, it means that the
+  // name to listen at doesn't lead to this machine yet.
+  kUnreachable,
+  // The cluster ids differ. Check the address, and the id that was given to `format`.
+  kWrongCluster,
+  // The address or directory belongs to another node or directory id.
+  kWrongReplica,
+  // A file operation has failed. For disk errors, see docs/manual/recover.md.
+  kStorage,
+  // Data is damaged. The message names the file and offset.
+  kCorruption,
+  // The data directory was never formatted. Format it first.
+  kNotFormatted,
+  // Another process or node holds the directory or port.
+  kInUse,
+  // A rule forbids the call, or the state machine has refused the record. KafkaErrorOf may name the rule, such as
+  // TOPIC_ALREADY_EXISTS. Some rules give the code kNotFound, kAlreadyExists or kInvalidArgument, and a state machine
+  // gives any code.
+  kRefused,
+  // Another voter change or leadership transfer is in progress, or the change's record isn't committed yet.
+  kChangePending,
+  // A new leader hasn't yet committed a record of its epoch.
+  kLeaderNotReady,
+  // A voter with this id has a different directory or address. Remove that voter first.
+  kVoterExists,
+  // There is no such voter. Check the directory id.
+  kVoterNotFound,
+  // A removed voter has tried to join again by itself. Add it explicitly.
+  kVoterRemoved,
+  // The new voter or the target of a transfer doesn't fetch, or is too slow. Check its bootstrap servers. A query also
+  // gets this reason if a checkpoint has revoked its view of the database.
+  kNotCaughtUp,
+  // A node is too old for a record, a snapshot, the quorum's kraft.version or a `host_version`
+  // (docs/manual/second-release.md). Upgrade it.
+  kUnsupportedVersion,
+  // The change would stall the quorum, because too few of the remaining voters run. First start or remove the stopped
+  // voters. At least one voter must also keep a priority above 0.
+  kUnsafeChange,
+  // An existing voter has no address in the voter set, so another one couldn't reach it. Restart it with
+  // advertised.listeners or `advertised_endpoints`.
+  kNoEndpoint,
+  // The file system has too little free space. Free some, and the node resumes by itself.
+  kDiskFull,
+  // The quorum has forgotten the proposal's client session. Open another. An earlier attempt of the proposal may have
+  // been applied.
+  kSessionExpired,
 };
 
 // Where to go instead. `endpoint` is empty when only the id is known.

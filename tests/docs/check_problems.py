@@ -5,16 +5,14 @@ section is generated, and so is the paragraph or table below each line "<!-- gen
 With QUORATE_REWRITE set, the check rewrites the page instead of failing.
 """
 
-import os
 import re
 import sys
 from typing import NamedTuple
 
-from pages import MANUAL, ROOT, finish, read
+from pages import MANUAL, ROOT, check_or_rewrite, finish, read, with_block
 
-PAGE = MANUAL / "reference/problems.md"
+PAGE = MANUAL / "problems.md"
 SOURCE = ROOT / "lib/base/problem_kinds.cc"
-REGENERATE = "QUORATE_REWRITE=1 python3 -B tests/docs/check_problems.py"
 
 STRING = r'"(?:[^"\\]|\\.)*"'
 TEXT = rf"{STRING}(?:\s+{STRING})*"
@@ -144,11 +142,6 @@ def with_quotation(section: re.Match, kinds: dict[str, list[Row]]) -> str:
     return f"### `{section[1]}`\n\n{meaning}\n\n{quotation(kinds[section[1]])}\n\n"
 
 
-def with_block(page: str, title: str, block: str) -> str:
-    page, count = re.subn(rf"(<!-- generated: {title} -->\n\n)(?:.+\n)+", lambda found: f"{found[1]}{block}\n", page)
-    return page if count == 1 else sys.exit(f"{PAGE.name} needs one paragraph below <!-- generated: {title} -->")
-
-
 def main() -> None:
     source, stored = read(SOURCE), read(PAGE)
     kinds = rows_by_kind(source)
@@ -169,11 +162,7 @@ def main() -> None:
         page = with_block(page, reporter, ",\n".join(links))
     page = with_block(page, "Other names", names_on_node(source))
     page = with_block(page, "Same names", ",\n".join(map(link, elements(source, "kSameOnNode", r'"(\w+)"'))))
-    if page != stored and "QUORATE_REWRITE" not in os.environ:
-        faults.append(f"{PAGE.name} is stale. To regenerate it, run:\n{REGENERATE}")
-    elif page != stored:
-        PAGE.write_text(page, encoding="utf-8")
-    finish(faults)
+    check_or_rewrite(PAGE, page)
 
 
 if __name__ == "__main__":

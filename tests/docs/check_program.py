@@ -3,7 +3,6 @@
     check_program.py PROGRAM
 """
 
-import functools
 import re
 import socket
 import struct
@@ -14,14 +13,14 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+from check_cli import OPTIONAL_COMMANDS, help_of
 from pages import MANUAL, ROOT, differences, finish, read, rows
 
 TIMEOUT_S = 60
 API_VERSIONS = 18
-# A build without librdkafka lacks these commands.
-OPTIONAL_COMMANDS = {"console-producer", "console-consumer"}
 # A call after a prompt, or one that begins its line and has a flag. It ends where the shell goes on with another.
-GUIDE_CALL = re.compile(r"^ *(?:\$ (?:sudo -u \w+ )?|(?=[^`\n]* --))quorate ([a-z][a-z-]+)([^|&;#`\n]*)", re.MULTILINE)
+CALL = re.compile(r"^ *(?:\$ (?:sudo -u \w+ )?|(?=[^`\n]* --))quorate ([a-z][a-z-]+)([^|&;#`\n]*)", re.MULTILINE)
+QUOTED_CALL = re.compile(r"`quorate ([a-z][a-z-]+)([^|&;#`\n]*)")
 
 
 def advertised(port: int) -> dict[int, str]:
@@ -73,31 +72,26 @@ def check_apis(program: str) -> Iterator[str]:
 
 
 def documented_commands() -> Iterator[tuple[str, str, str]]:
-    """Yields the page, the command and the arguments of each synopsis in cli.md, and of each call in the guides."""
-    for command, synopsis in re.findall(r"^quorate (\S+)(.*(?:\n    .*)*)", read(MANUAL / "cli.md"), re.MULTILINE):
-        yield "cli.md", command, synopsis
-    for page in sorted(MANUAL.glob("*/*.md")):
-        for command, arguments in GUIDE_CALL.findall(read(page).replace("\\\n", "")):
-            yield str(page.relative_to(MANUAL)), command, arguments
+    """Yields the page, the command and the arguments of each call in the manual. cli.md is generated from the help."""
+    for page in sorted(set(MANUAL.glob("*.md")) - {MANUAL / "cli.md"}):
+        text = read(page).replace("\\\n", "")
+        for command, arguments in CALL.findall(text) + QUOTED_CALL.findall(text):
+            yield page.name, command, arguments
 
 
 def check_flags(program: str) -> Iterator[str]:
-    @functools.cache
-    def help_of(*command: str) -> str:
-        return subprocess.run([program, *command, "--help"], capture_output=True, encoding="utf-8", check=False).stdout
-
-    overview = help_of()
-    for page, command, synopsis in documented_commands():
-        if command not in overview:
+    overview = help_of(program)
+    for page, command, arguments in documented_commands():
+        if not re.search(rf"^  {command} ", overview, re.MULTILINE):
             if command not in OPTIONAL_COMMANDS:
                 yield f"{page} documents the command {command}, but the program's --help doesn't list it"
             continue
-        text = help_of(command)
-        for word in re.findall(r"(?<= )[a-z][a-z-]+\b", synopsis):
+        text = help_of(program, command)
+        for word in re.findall(r"(?<= )[a-z][a-z-]+\b", arguments):
             if re.search(rf"^  {word}\b", text, re.MULTILINE):
-                text += help_of(command, word)
-        for flag in re.findall(r"--[a-z-]+", synopsis):
-            if not re.search(rf"{flag}(?![a-z-])", text):
+                text += help_of(program, command, word)
+        for flag in re.findall(r"(?<![\w-])--[a-z][a-z-]*", arguments):
+            if not re.search(rf"^ +(?:-[\w.-]+, *)*{flag}(?![a-z-])", text, re.MULTILINE):
                 yield f"{page} documents {flag} for quorate {command}, but the command's --help doesn't list it"
 
 

@@ -169,8 +169,8 @@ std::string MetricTable() {
     table += Line({Code(absl::StripPrefix(row.name, "quorate_")), type, CodeList(absl::StrSplit(row.labels, ", ")),
                    Meaning(row.help, row.note)});
   }
-  // The notes' links are relative to monitoring.md, and the table is one folder below it.
-  return absl::StrReplaceAll(table, {{"](#", "](../monitoring.md#"}, {"](", "](../"}});
+  // A note's link without a page leads to monitoring.md.
+  return absl::StrReplaceAll(table, {{"](#", "](monitoring.md#"}});
 }
 
 // ---- Pages ----
@@ -207,9 +207,7 @@ void CheckPage(const std::string& name, const Tables& tables) {
 
 TEST_CASE("The manual's tables of keys are up to date") { CheckPage("configuration.md", KeyTables()); }
 
-TEST_CASE("The manual's table of metrics is up to date") {
-  CheckPage("reference/metrics.md", {{"Metrics", MetricTable()}});
-}
+TEST_CASE("The manual's table of metrics is up to date") { CheckPage("metrics.md", {{"Metrics", MetricTable()}}); }
 
 TEST_CASE("The manual's tables name every key") {
   std::string all;

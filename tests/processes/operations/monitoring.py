@@ -158,7 +158,7 @@ def quick(nodes: Nodes) -> None:
     member.subscribe(["orders"])
     wait_until("the member has joined", lambda: member.poll(0.05) is not None or bool(member.assignment()))
     member.close()
-    manual = (ROOT / "docs/manual/reference/metrics.md").read_text()
+    manual = (ROOT / "docs/manual/metrics.md").read_text()
     for name in {name for node in IDS for name in re.findall(r"# TYPE quorate_(\S+)", metrics(nodes, node))}:
         require(f"`{name}`" in manual, f"the manual lacks the metric quorate_{name}")
 
