@@ -17,7 +17,9 @@
 //
 // Calls block, at most for `timeout`; they try the next server when one can't be reached, and again
 // while there is no leader. All are thread-safe. A call's error is about the whole call; what
-// happened to each topic is in its result.
+// happened to each topic is in its result. If the server that took a change freezes or is cut off, the call usually
+// ends with an unknown outcome after 5 s. After a server has shown stale metadata, the next call begins at the next
+// server.
 #ifndef QUORATE_ADMIN_CLIENT_H_
 #define QUORATE_ADMIN_CLIENT_H_
 

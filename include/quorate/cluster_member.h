@@ -71,8 +71,7 @@ class BrokerLayer;
 //
 // * If the existing topic is of another kind, the instance isn't ready, and has the problem `topic_missing`.
 // * A topic that no running instance declares has no owners. The controllers refuse an instance that has data of a
-// topic
-//   which it doesn't declare, so first move those replicas away, or delete the topic.
+//   topic which it doesn't declare, so first move those replicas away, or delete the topic.
 // * A deleted ownership topic returns when an instance starts. A deleted topic with data returns only by a restore or
 //   `quorate topics --create`, once the instances with its replicas know of the deletion or are unregistered. A Kafka
 //   topic then gets the deleted one's partition count and configs, unless the command names others.
@@ -119,6 +118,8 @@ class KafkaBroker {
  public:
   // The instance listens at `address`, such as "127.0.0.1:9092", or ":9092" for all interfaces. That also supplies the
   // host and the port that ClusterMemberOptions::address lacks.
+  // An address without a host means ClusterMemberOptions::listener.bind.host if that is set. Open refuses a loopback
+  // address if `members` names several other hosts, or only another machine.
   explicit KafkaBroker(std::string address);
 
   [[nodiscard]] const std::string& address() const { return address_; }
@@ -177,17 +178,22 @@ struct ClusterMemberOptions {
   //   data_plane_stall                60 s
   //   data_plane_drain                30 s        OnHandOver may take that much longer than other calls
   //   replace_absent_replicas_after   5 minutes
+  //
+  // `founding` is kAll. hosts_kafka_topics follows `kafka`, and can't be changed here.
   std::function<void(NodeOptions& options)> configure = {};
   // Changes the budgets and timeouts that this instance's replicas of topics with state machines share.
   std::function<void(QuorumHostOptions& options)> configure_host = {};
 
   // Stores Kafka topics, and serves Kafka clients, Producer and Consumer; not on a worker. A topic has by default one
-  // replica for each of `members`, up to three. With three, a write needs two in sync.
+  // replica for each of `members`, up to three. With three, a write needs two in sync. A new topic waits for that many
+  // brokers. The instance never auto-creates a Kafka topic that it declares, so an early Send or Kafka client waits for
+  // it.
   std::optional<KafkaBroker> kafka = {};
   // The application's own store for the metadata log; not on a worker. Partitions are written through `storage.files`.
   std::function<absl::StatusOr<std::unique_ptr<LogStore>>(const StoreOwner& owner, bool is_new)> make_log_store = {};
   // The application's own transport for the metadata quorum. All other traffic keeps the instance's TCP ports, so
   // `bind` is taken: the transport derives an address of its own from it, and likewise from each peer's.
+  // Every instance must set it, also a worker. With it, the instance refuses SASL on the listener CONTROLLER.
   std::function<absl::StatusOr<std::unique_ptr<Transport>>(const MemberTransportOptions&)> make_transport = {};
 };
 

@@ -154,8 +154,9 @@ struct ConsumerOptions {
   bool commit_last_poll = false;
 };
 
-// These callbacks run inside Poll, on its thread, and may call the consumer. Each may be null. Rebalances are eager:
-// all partitions are revoked before new ones are assigned.
+// These callbacks run inside Poll, Subscribe and Unsubscribe, on that call's thread, and may call the consumer. An
+// exception becomes that call's error. Each may be null. Rebalances are eager: all partitions are revoked before new
+// ones are assigned.
 struct RebalanceCallbacks {
   using Callback = std::function<void(const std::vector<TopicPartition>&)>;
   // An assigned partition starts at its committed offset. If no offset is committed, ConsumerOptions::offset_reset
@@ -192,6 +193,7 @@ class Consumer {
   static absl::StatusOr<std::unique_ptr<Consumer>> Create(Node* node, ConsumerOptions options);
   // The destructor commits and leaves the group like Unsubscribe (see commit_last_poll), but runs no rebalance
   // callback. Pending calls then fail with kShuttingDown before the destructor returns. No callback runs afterwards.
+  // The remaining callbacks run on the destructor's thread, possibly beside the apply thread.
   virtual ~Consumer() = default;
 
   // Fetches records of one partition, starting at `from`, and passes them to `done`. An offset outside the log fails

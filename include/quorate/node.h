@@ -13,6 +13,7 @@
 //
 // Most programs open a ClusterMember (cluster_member.h), which has a Node inside. Create one yourself for a controller
 // without a broker, or to start from a server.properties (ParseServerProperties, in node_options.h).
+// examples/embedded_service does so.
 //
 // A host that only wants a replicated log for its own state machine takes QuorumNode (quorum_node.h).
 //
@@ -25,7 +26,9 @@
 // All methods are thread-safe. Callbacks and publishers run on the node's apply thread ("quorate-apply")
 // unless noted; they may block (others' metadata goes on, and the next call skips to the newest image),
 // and may call every method but Start, Shutdown and the Wait… ones. A callback may destroy the node, which then
-// shuts down in the background. A callback or publisher that blocks holds up the node's other callbacks.
+// shuts down in the background. A callback or publisher that blocks holds up the node's other callbacks, and the node
+// reports `apply_hangs` after 10 s. An exception of a publisher, a watcher or a callback halts the node. After
+// Shutdown, a call's callback runs inside the call. A node can't be restarted.
 #ifndef QUORATE_NODE_H_
 #define QUORATE_NODE_H_
 
@@ -114,6 +117,16 @@ std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network, 
 std::shared_ptr<LogSink> NewAdjustableLogSink(std::shared_ptr<LogSink> sink);
 
 // What the node runs on; each may be left out. Pointers outlive the node.
+//
+// A `network` and a `directory` with your own adapters hold and carry only the metadata quorum
+// (examples/custom_adapters/node_adapters.h). Partitions stay in files, and other requests use the network's listeners
+// and RpcClient. A node with TLS, SASL or an authorizer refuses to start on a network that doesn't authenticate its
+// peers.
+//
+// Format your own directory yourself, because NodeOptions::format_if_empty formats nothing then; a sole founder still
+// sets its `standalone`. Start refuses a directory that began with another kind of log store, as long as the votes stay
+// in quorate's files. The `quorate storage` commands read only quorate's own files, so recover with
+// quorate/quorum_recovery.h.
 struct NodeDependencies {
   Clock* clock = nullptr;                         // null: SystemClock()
   Random* random = nullptr;                       // null: SystemRandom()
@@ -128,6 +141,9 @@ struct NodeDependencies {
   raft::Observer* observer = nullptr;
   node::ApiHook* faults = nullptr;  // for TestCluster; null otherwise
   // Gets this broker's partitions of the application's own topics. Null: the controller places none here.
+  // The node needs the broker's role, and gets the partitions of all such topics. Create one with CreateTopics, an
+  // AdminClient, or `quorate topics --create` with `--config quorate.data.plane=ownership`. examples/instances.sh
+  // writes a server.properties for such nodes.
   DataPlane* data_plane = nullptr;
   std::shared_ptr<node::MemberParts> member = {};  // for ClusterMember; null otherwise
 };
@@ -172,7 +188,8 @@ class Node {
   // pending call, closes the ports, stops every thread. OK: no host code is running any more. DeadlineExceeded:
   // stopped all the same, without an orderly hand-over. The last nodes of a cluster find no majority that could take
   // over: they give the hand-over up after two seconds, with OK. Idempotent. A data plane's call that is under way is
-  // waited for, and the log names it.
+  // waited for, and the log names it. The hand-over of the partitions gets 70 % of `deadline`. The destructor hands
+  // nothing over, so a data plane's successors then wait for the leases.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
   // The first part of Shutdown without blocking: asks the active controller to move away what this
   // broker leads. `done` runs once that is through (OK), was given up at the deadline, or isn't needed. For hosts that
@@ -221,7 +238,7 @@ class Node {
   // Blocks until a leader is known whose first record is committed and applied here, at most for `timeout`.
   virtual absl::Status WaitUntilQuorumUsable(absl::Duration timeout) = 0;
 
-  // The numbers of /metrics (docs/manual/monitoring.md). Waits up to a second for the groups' lag.
+  // The numbers of /metrics (docs/manual/metrics.md). Waits up to a second for the groups' lag.
   [[nodiscard]] virtual Metrics CollectMetrics() = 0;
   // The address of quorate.http.listener, with its real port, while the node runs.
   [[nodiscard]] virtual std::optional<Endpoint> http_endpoint() const = 0;

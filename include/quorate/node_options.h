@@ -36,6 +36,8 @@
 namespace quorate {
 
 // How Node::Create formats a node's first directories; the flags of `quorate storage format` have the same names.
+// For several controllers, give each the same cluster_id and static_voters. They then found, restart and replace a lost
+// disk as QuorumMembers do.
 struct NodeFormat {
   // Any text, the same on all nodes. Empty: a random id, which only a node that founds a cluster alone may take.
   std::string cluster_id = {};
@@ -100,7 +102,7 @@ struct NodeOptions {
   absl::Duration broker_heartbeat_interval = absl::Milliseconds(2000);  // broker.heartbeat.interval.ms
   absl::Duration broker_session_timeout = absl::Milliseconds(9000);     // broker.session.timeout.ms
   // initial.broker.registration.timeout.ms: the node halts if it hasn't registered by then. Infinite: it waits for
-  // absent controllers, and halts only if they keep refusing it.
+  // absent controllers, and halts only if they keep refusing it, which takes at most a minute.
   absl::Duration initial_registration_timeout = absl::InfiniteDuration();
   bool controlled_shutdown = true;  // controlled.shutdown.enable
 
@@ -114,6 +116,10 @@ struct NodeOptions {
   BrokerOptions broker;
   // Values by Kafka's keys. Of topics that have none of their own: log.retention.ms, message.max.bytes … exist only
   // here. ParseServerProperties puts in all that was set, so that clients can be told (DescribeConfigs).
+  // A key that has a field, such as auto.create.topics.enable, applies here too while the field has its default.
+  // Otherwise the field wins, and the node logs event=property_ignored. Only fields set the node's id, roles,
+  // listeners, voters, directories, TLS, SASL mechanisms and authorizer. The node refuses to start if the properties
+  // name an authorizer, or a listener's security protocol, that the fields lack.
   std::map<std::string, std::string, std::less<>> properties;
 
   // ---- The controller ---------------------------------------------------------------------------
@@ -157,7 +163,8 @@ struct NodeOptions {
   absl::Duration replace_absent_replicas_after = absl::InfiniteDuration();
 
   // The callbacks of the node's Producers and Consumers get a thread of their own, so that a publisher that blocks
-  // doesn't delay them. Data that they share with other callbacks then need a lock. A ClusterMember sets it.
+  // doesn't delay them. Data that they share with other callbacks then need a lock. A ClusterMember with `kafka` sets
+  // it.
   bool separate_client_callbacks = false;
 
   [[nodiscard]] const std::string& metadata_dir() const {

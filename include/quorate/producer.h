@@ -120,6 +120,7 @@ class Producer {
   static absl::StatusOr<std::unique_ptr<Producer>> Create(Node* node, ProducerOptions options);
   // The destructor fails all pending records with kShuttingDown before it returns. No callback runs afterwards. To let
   // pending records complete, call Flush first.
+  // The remaining callbacks run on the destructor's thread, possibly beside the apply thread.
   virtual ~Producer() = default;
 
   // Copies the record. `done` gets its result. If `done` is null, the next Flush reports a failure. A later record may

@@ -18,6 +18,10 @@ namespace quorate {
 
 // The function runs as in QuorumNode::RunBesideApply, with the rest of the query's time. It outlives the question, so
 // it must copy what it needs of that.
+//
+// An exception in the function fails only that query, and the node's blocking calls are refused inside it. The node
+// can't interrupt the function, so put a bound on its work. A shutdown revokes a database's views, and then waits for
+// the running functions. Nothing revokes a copy of a PersistentMap, so a scan of one delays the shutdown until it ends.
 using QueryAnswer = std::variant<std::string, DeferredAnswer>;
 
 }  // namespace quorate

@@ -102,6 +102,8 @@ struct QuorumHostOptions {
   uint64_t snapshot_bytes_per_second = SnapshotPolicy().send_bytes_per_second;
   // Proposals fail with kDiskFull while the disk has less free; groups can still be deleted and moved. Unset: as in
   // QuorumOptions, but at least four segments, up to a quarter of the disk. 0: no reserve.
+  // The log needs free space even to shorten itself. So set at least four segments, at least the smaller of 64 MiB and
+  // sixteen segments, and at least eight times the largest record.
   std::optional<uint64_t> disk_reserve_bytes = {};
   // StatusServer(":8080") serves the host's probes, metrics and status page. Link quorate::status.
   MemberService::Factory http = {};
@@ -241,6 +243,10 @@ class QuorumHost {
   //
   // To give up a move from host 1 to host 4, move the group back from 4 to 1, because host 4 may vote already. Then
   // call DeleteGroup on host 4. If host 1 still votes but can't catch up, move from 4 to kNoNode instead.
+  //
+  // A host with a full disk gets kRemoved as usual, unless it has run on another disk and is back on its former, full
+  // one. After a move off such a host, don't wait for the watcher: destroy the group's node there, and call
+  // DeleteGroup.
   virtual void MoveGroup(ClusterId group, NodeId from, NodeId to, absl::Duration timeout,
                          absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 

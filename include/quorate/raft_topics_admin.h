@@ -7,7 +7,9 @@
 //   quorate::RestoreTopic(*admin, "carts", "/backups/tuesday");   // creates the topic
 //
 // `admin` must come from AdminClient::Create or CreateTcp, with instances' addresses as its servers. Its timeout
-// applies to each request. With an authorizer, all but DescribeRaftPartitions need ALTER on the cluster.
+// applies to each request. With an authorizer, all but DescribeRaftPartitions need ALTER on the cluster, and
+// RestoreTopic also needs CREATE. DescribeRaftPartitions needs DESCRIBE on the cluster and the topic, and
+// DESCRIBE_CONFIGS on the topic. A caller whose server is an address in `members` needs ALTER on the cluster too.
 //
 // Link quorate::cluster. The functions block, and are thread-safe.
 #ifndef QUORATE_RAFT_TOPICS_ADMIN_H_

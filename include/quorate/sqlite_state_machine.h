@@ -87,7 +87,7 @@ struct SqliteOptions {
   // Open refuses a directory that is in use. In sharded state, make one in each replica's directory.
   std::string directory = {};
   // Only for a program that had no migrations at first. It runs once, in a database without tables, and must insert no
-  // rows. Open refuses an edited one.
+  // rows. Open refuses an edited one, so keep it when you add `migrations`.
   std::string schema = {};
   // Each has any number of statements, and runs as one transaction. Add to the end, and edit only one that has failed.
   // Open refuses a program without any.

@@ -137,6 +137,7 @@ class StateMachine {
   virtual absl::Status LoadSnapshot(SnapshotRecords& records, LogPosition position);
   // Stands in for QuorumOptions::digest where that is unset. Without either, replicas compare a hash of their
   // snapshots. A release that changes what they compare must raise QuorumOptions::host_version.
+  // Don't compute it with absl::Hash, which differs between processes.
   virtual absl::StatusOr<std::string> DigestForComparison() { return absl::UnimplementedError("there is no digest"); }
   // Takes a view of the state, and returns the function that computes DigestForComparison's bytes from it, so that a
   // comparison doesn't hold up Apply. Null: DigestForComparison is called instead.

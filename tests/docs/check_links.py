@@ -1,7 +1,6 @@
 """Checks the links and anchors of the Markdown pages.
 
-Also checks that docs/README.md, or a README.md that it lists, lists every page under docs/, and that each page named in
-a source file exists.
+Also checks that docs/README.md lists every page under docs/, and that each page named in a source file exists.
 
     check_links.py [CMAKE BUILD]      with these, checks only the links of the pages that BUILD installs
 """
@@ -50,11 +49,9 @@ def broken_links(root: Path, pages: list[Path]) -> Iterator[str]:
 def unlisted_pages() -> Iterator[str]:
     index = ROOT / "docs/README.md"
     listed = {index} | {target for target, _ in links(index)}
-    front_pages = [page for page in listed if page.name == "README.md" and index.parent in page.parents]
-    listed |= {target for page in front_pages for target, _ in links(page)}
     for page in sorted((ROOT / "docs").rglob("*.md")):
         if page not in listed and page.parent not in listed:
-            yield f"neither docs/README.md nor a front page lists {page.relative_to(ROOT)}"
+            yield f"docs/README.md doesn't list {page.relative_to(ROOT)}"
 
 
 def stale_paths() -> Iterator[str]:

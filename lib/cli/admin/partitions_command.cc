@@ -233,6 +233,13 @@ void AddPartitionsCommand(CLI::App* app, Context* context) {
   };
 
   CLI::App* describe = add("describe", "Show what each replica knows", RunPartitionsDescribe);
+  describe->footer(
+      "A partition's State is led if a replica leads, and electing if none leads, but most voters run and have\n"
+      "their logs. It is no_majority if too few voters run on the disks that they had, and no_records if no\n"
+      "running node has a record, because the partition is new or all its replicas are away.\n"
+      "LogEnd and LastEpoch show how far a replica's log reaches. Calls/s counts the writes, queries and messages\n"
+      "of the last seconds, Bytes the snapshots and the database, and Queued and DeadLetters the messages. Problem\n"
+      "says why a replica doesn't work.");
   add_partition(describe);
   AddOutputOption(describe, &args->format);
 
