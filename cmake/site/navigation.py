@@ -1,12 +1,11 @@
-"""Derives the site's navigation from docs/README.md, and from the front pages that it lists.
+"""Derives the site's navigation from docs/README.md.
 
-A section of docs/README.md becomes a tab. A front page is a README.md further down, whose links follow it in the tab.
-Lower headings become groups. A page that several links lead to gets the place of the one with the best `Rank`.
+A section of docs/README.md becomes a tab, and lower headings become groups. A page that several links lead to gets the
+place of its first entry, or else of its first mention.
 """
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
-from enum import IntEnum
 from itertools import groupby
 from pathlib import Path
 
@@ -15,62 +14,32 @@ from github_markdown import LINK, prose_lines, title_of
 Menu = list[dict[str, "str | Menu"]]
 
 
-class Rank(IntEnum):
-    """An entry is the first link of a list's item or a table's row, or one that "and" joins to an entry."""
-
-    ENTRY_OF_INDEX = 0
-    ENTRY_OF_OWN_FOLDER = 1
-    ENTRY_OF_REFERENCE = 2  # a guide may end with a list of the reference's pages
-    ENTRY = 3
-    MENTION = 4
-
-
 @dataclass(frozen=True)
 class Place:
     headings: tuple[str, ...]  # the tab, and perhaps a group
     title: str
     page: Path
-    rank: Rank
+    is_entry: bool  # the first link of a list's item or a table's row; any other link is a mention
 
 
-def rank_of_entry(listing: Path, page: Path) -> Rank:
-    if listing.parent.name == "docs":
-        return Rank.ENTRY_OF_INDEX
-    if listing.parent == page.parent:
-        return Rank.ENTRY_OF_OWN_FOLDER
-    return Rank.ENTRY_OF_REFERENCE if listing.parent.name == "reference" else Rank.ENTRY
-
-
-def places_in(listing: Path, headings: tuple[str, ...] = ()) -> Iterator[Place]:
-    """Yields a place for each link of `listing`, below `headings` and its own."""
-    outer = headings
-    for line in prose_lines(listing.read_text(encoding="utf-8")):
+def places_in(index: Path) -> Iterator[Place]:
+    """Yields a place for each link below a heading."""
+    headings: tuple[str, ...] = ()
+    for line in prose_lines(index.read_text(encoding="utf-8")):
         if heading := re.match(r"(##+) (.*)", line):
-            headings = (*headings[:len(outer) + len(heading[1]) - 2], heading[2].replace("`", ""))
+            headings = (*headings[:len(heading[1]) - 2], heading[2].replace("`", ""))
         is_entry = re.match(r" *(\||[*-] |\d+\. )", line) is not None
         for link in LINK.finditer(line):
             if not link["path"] or not headings:
                 continue
-            page = (listing.parent / link["path"]).resolve()
+            page = (index.parent / link["path"]).resolve()
             if page.is_dir():
                 for each in sorted(page.glob("*.md")):
-                    yield Place(headings, title_of(each), each, Rank.MENTION)
+                    yield Place(headings, title_of(each), each, is_entry=False)
             elif page.suffix == ".md" and page.exists():
-                rank = rank_of_entry(listing, page) if is_entry and not link["anchor"] else Rank.MENTION
-                title = title_of(page) if rank == Rank.MENTION else link["text"].replace("`", "")
-                yield Place(headings, title, page, rank)
-            is_entry = is_entry and line.startswith(" and [", link.end())
-
-
-def all_places(index: Path) -> Iterator[Place]:
-    for place in places_in(index):
-        if index.parent not in place.page.parents:
-            continue
-        if place.page.name == "README.md" and place.rank == Rank.ENTRY_OF_INDEX:
-            yield Place(place.headings, "Overview", place.page, place.rank)
-            yield from (each for each in places_in(place.page, place.headings) if index.parent in each.page.parents)
-        else:
-            yield place
+                is_entry = is_entry and not link["anchor"]
+                yield Place(headings, link["text"].replace("`", "") if is_entry else title_of(page), page, is_entry)
+            is_entry = False
 
 
 def nest(places: list[Place], root: Path, depth: int = 0) -> Menu:
@@ -85,8 +54,8 @@ def nest(places: list[Place], root: Path, depth: int = 0) -> Menu:
 
 def navigation(root: Path) -> Menu:
     index = root / "docs/README.md"
-    places = [place for place in all_places(index) if place.page != index]
+    places = [place for place in places_in(index) if place.page != index and index.parent in place.page.parents]
     best: dict[Path, Place] = {}
-    for place in sorted(places, key=lambda place: place.rank):
+    for place in sorted(places, key=lambda place: not place.is_entry):
         best.setdefault(place.page, place)
     return nest([place for place in places if best[place.page] is place], root)

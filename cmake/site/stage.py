@@ -88,7 +88,7 @@ def stage(root: Path, folder: Path) -> None:
     pages = Stage(root, folder / "pages")
     for page in [root / "README.md", root / "CHANGELOG.md", *sorted((root / "docs").rglob("*.md"))]:
         pages.add(page)
-    home: Menu = [{"quorate": "README.md"}, {"Find your guide": "docs/README.md"}, {"Changelog": "CHANGELOG.md"}]
+    home: Menu = [{"quorate": "README.md"}, {"All pages": "docs/README.md"}, {"Changelog": "CHANGELOG.md"}]
     made = sorted(f"/{page.relative_to(root)}" for page in pages.added
                   if not (page.exists() and page.is_relative_to(root / "docs")))
     settings = {"INHERIT": str(HERE / "mkdocs.yml"), "docs_dir": "pages", "site_dir": "../site",

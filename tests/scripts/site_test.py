@@ -43,14 +43,12 @@ class Staging(unittest.TestCase):
 
     def test_each_page_has_one_place(self) -> None:
         settings = self.stage({
-            "docs/README.md": "## Guide\n* [x](guide/README.md)\n## Look up\n* [y](reference/README.md)",
-            doc("guide/README"): "See [b](b.md).\n## Run\n1. [A](a.md)\n2. [B](b.md)\n3. [Too](../limits.md)",
-            doc("reference/README"): "| [Limits](../limits.md) | [a](../guide/a.md) |",
-            doc("guide/a"): "", doc("guide/b"): "", doc("limits"): ""})
+            "docs/README.md": "Begin with [a](a.md).\n## Build\nSee [b](b.md) and [c](c.md).\n* [A](a.md)\n"
+                              "## Operate\n### Daily\n| [B](b.md) | after [a](a.md) |",
+            doc("a"): "", doc("b"): "", doc("c"): "# Only mentioned"})
         self.assertEqual(settings["nav"][1:-1], [
-            {"Guide": [{"Overview": doc("guide/README")},
-                       {"Run": [{"A": doc("guide/a")}, {"B": doc("guide/b")}]}]},
-            {"Look up": [{"Overview": doc("reference/README")}, {"Limits": doc("limits")}]}])
+            {"Build": [{"Only mentioned": doc("c")}, {"A": doc("a")}]},
+            {"Operate": [{"Daily": [{"B": doc("b")}]}]}])
 
     def test_a_forgotten_page_and_a_dead_link_are_left_for_mkdocs_to_report(self) -> None:
         settings = self.stage({"docs/README.md": "", doc("forgotten"): "[a](gone.md)"})
