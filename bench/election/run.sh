@@ -16,7 +16,7 @@
 #   bench/election/run.sh --launch 'ssh {host}' --hosts a,b,c      on your machines
 #   bench/election/run.sh --out results            the folder for JSON and SVG charts (default: build/election-results)
 #
-# All flags go to the program `election`, whose --help lists more. docs/manual/sizing-a-quorum.md explains them.
+# All flags go to the program `election`, whose --help lists more. "Size a quorum" in bench/README.md explains them.
 #
 # The first run installs missing packages, with apt or conda (docs/manual/install.md). It then builds the quorum
 # without gRPC and the broker, and with little optimisation, in build/quick. If build/release has the program, or with

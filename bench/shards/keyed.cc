@@ -1,4 +1,4 @@
-// Measures calls by key and messages between partitions (docs/manual/performance.md), on three instances in this
+// Measures calls by key and messages between partitions (bench/README.md), on three instances in this
 // process, with real sockets and syncs. The state machine only counts.
 #include <atomic>
 #include <cstdlib>

@@ -1,4 +1,4 @@
-// Measures an application's own partitions (docs/manual/performance.md). The data plane only counts its shards.
+// Measures an application's own partitions (bench/README.md). The data plane only counts its shards.
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <sys/socket.h>

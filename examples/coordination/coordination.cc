@@ -1,5 +1,5 @@
 // One member of a coordination service, with sessions that expire, locks with fencing tokens, counters, and a feed of
-// changes. docs/manual/coordination-service.md walks through it. Begin with coordination.proto and state.cc.
+// changes. README.md walks through it. Begin with coordination.proto and state.cc.
 #include <cstdint>
 #include <iostream>
 #include <string>

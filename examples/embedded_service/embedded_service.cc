@@ -7,7 +7,7 @@
 //   embedded_service [DIRECTORY [PORT]]     data in DIRECTORY, Kafka clients on PORT
 //
 // Here one instance is a cluster of one. Several instances don't use SingleNodeOptions: each lists all of them in
-// static_voters (docs/manual/embedding-a-node.md).
+// static_voters (quorate/node_options.h).
 #include <condition_variable>
 #include <cstdio>
 #include <cstdlib>

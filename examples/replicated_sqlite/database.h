@@ -1,7 +1,7 @@
 // SQLite as a replicated state machine. A record is a client's SQL text, and applies whole or is refused.
 //
-// SqliteStateMachine sees to it that every member computes the same tables (docs/manual/sqlite.md). That guards against
-// mistakes, and is no sandbox for hostile clients.
+// SqliteStateMachine sees to it that every member computes the same tables (docs/manual/databases.md). That guards
+// against mistakes, and is no sandbox for hostile clients.
 #ifndef QUORATE_EXAMPLES_REPLICATED_SQLITE_DATABASE_H_
 #define QUORATE_EXAMPLES_REPLICATED_SQLITE_DATABASE_H_
 

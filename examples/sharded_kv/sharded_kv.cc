@@ -1,4 +1,4 @@
-// A linearizable key-value store with twelve partitions, each on three instances (docs/manual/data-plane.md).
+// A linearizable key-value store with twelve partitions, each on three instances (docs/manual/dividing-work.md).
 #include <cstdio>
 #include <string>
 #include <vector>

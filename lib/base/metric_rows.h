@@ -1,6 +1,6 @@
 // File: base/metric_rows.h
 //
-// Every metric that a node can export, one row each. The rows yield the table in docs/manual/reference/metrics.md,
+// Every metric that a node can export, one row each. The rows yield the table in docs/manual/metrics.md,
 // and MetricsBuilder accepts no other metric. They are constants, so any thread may read them.
 #ifndef QUORATE_BASE_METRIC_ROWS_H_
 #define QUORATE_BASE_METRIC_ROWS_H_

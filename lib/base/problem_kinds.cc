@@ -87,7 +87,7 @@ constexpr ProblemKind kOfNodes[] = {
      "Remove the cause, and the replica opens again. Or move the partition to another instance"},
     {"raft_replica_failed/ahead", kError, kNextStop,
      "Keep this replica, which has writes that its leader lacks. See \"Older copies\" in "
-     "docs/manual/sharded-operations.md"},
+     "docs/manual/recover.md"},
     {"raft_replica_failed/undeclared", kError, kReadiness,
      "Declare the topic again, move its replicas to other instances, or run quorate topics --delete --topic TOPIC. "
      "If all instances are fenced, give that command an address in members"},

@@ -33,13 +33,14 @@ constexpr KeyRow kIdentityKeys[] = {
     List("advertised.listeners", kNone, kAnything,
          "The addresses that clients and nodes connect to, if they differ from listeners.")
         .DefaultShownAs("as `listeners`")
-        .Note("An empty host means [a controller's listed address, or this machine's name](deploy.md#addresses). A "
-              "broker listener on `0.0.0.0` needs an entry."),
+        .Note("An empty host means [a controller's listed address, or this machine's "
+              "name](../internals/network.md#the-advertised-address). A broker listener on `0.0.0.0` needs an entry."),
     List("controller.listener.names", kNone, kAnything, "The names of the controller listeners.")
         .DefaultShownAs("required")
         .Note("The quorum uses the first."),
     List("listener.security.protocol.map", kNone, kAnything, "The security protocol of each listener: NAME:PROTOCOL.")
-        .Note("Custom listener names need this [protocol](security.md) map, which must list every listener."),
+        .Note("Custom listener names need this [protocol](security.md#kafka-brokers) map, which must list every "
+              "listener."),
     Text("inter.broker.listener.name", kNone, kAnything, "The listener that brokers use to reach each other.")
         .Note("By default it is the one named `PLAINTEXT`, or the only plaintext broker listener."),
     Text("security.inter.broker.protocol", kNone, kAnything,
@@ -52,7 +53,7 @@ constexpr KeyRow kIdentityKeys[] = {
 
 constexpr KeyRow kSaslKeys[] = {
     List("sasl.enabled.mechanisms", kNone, kAnything, "Any of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER.")
-        .Note("A [SASL](security.md#sasl) listener offers these."),
+        .Note("A [SASL](kafka-logins.md#sasl) listener offers these."),
     Text("sasl.mechanism.inter.broker.protocol", kNone, kAnything,
          "The SASL mechanism with which this node logs in to brokers."),
     Text("sasl.mechanism.controller.protocol", kNone, kAnything,
@@ -78,7 +79,7 @@ constexpr KeyRow kSaslKeys[] = {
 
 constexpr KeyRow kStoreTypeKeys[] = {
     Text("ssl.keystore.type", "JKS", kAnything, "JKS, PKCS12 or PEM. The key store's content decides its format.")
-        .Note("[Security](security.md#tls) shows a whole setup."),
+        .Note("[Security](security.md#kafka-brokers) shows a whole setup."),
     Text("ssl.truststore.type", "JKS", kAnything, "JKS, PKCS12 or PEM. The trust store's content decides its format."),
 };
 
@@ -132,7 +133,7 @@ constexpr KeyRow kQuorumKeys[] = {
         .Note("Voters with a higher priority campaign first."),
     Int("quorate.version.max", kField<&NodeOptions::quorate_version_max>, Bounds{0, kQuorateVersionMax},
         "The highest level of the feature quorate.version that this controller activates.")
-        .Note("A value below 12 counts as 12. See [upgrade](upgrade.md)."),
+        .Note("A value below 12 counts as 12. See [upgrade](upgrade.md#decide-whether-you-want-a-way-back)."),
 };
 
 constexpr KeyRow kMetadataLogKeys[] = {
@@ -163,12 +164,12 @@ constexpr KeyRow kStorageKeys[] = {
          "When records are acknowledged: after the flush to disk (journal), or before it (none)."),
     Long("quorate.data.journal.bytes", kField<&BrokerOptions::journal_bytes>, AtLeast(64 << 20),
          "The largest size of the journal, the write-ahead log that a directory's partitions share.")
-        .Note("See [disk space](deploy.md#disk-space)."),
+        .Note("See [disk space](kafka-storage.md#disk-space)."),
     Long("quorate.data.journal.retention.ms", "3600000", AtLeast(10000),
          "How long the journal may keep a copy of a record, even of a deleted record."),
     Int("quorate.data.direct.bytes", "49152", AtLeast(0),
         "A partition bypasses the journal if it gets at least this many bytes per flush; 0: never.")
-        .Note("See [disk space](deploy.md#disk-space)."),
+        .Note("See [heavy load](kafka-storage.md#under-heavy-load)."),
     Boolean("quorate.data.direct.io", "true",
             "Whether large writes to segments bypass the page cache while consumers keep up.")
         .Note("It applies to busy partitions (except with `flush=none`) and to large copies from the journal."),
@@ -241,7 +242,7 @@ constexpr KeyRow kClientKeys[] = {
         .Note("Excess connections wait up to 5 s, or are closed."),
     Text("authorizer.class.name", "", kAnything, "Set it to Kafka's StandardAuthorizer class to enforce ACLs.")
         .Note("The class is `org.apache.kafka.metadata.authorizer.StandardAuthorizer`. See "
-              "[ACLs](security.md#acls)."),
+              "[ACLs](kafka-logins.md#acls)."),
     Number(KeyType::kPassword, "super.users", kNone, kAny,
            "Principals to which no ACL applies, separated by semicolons."),
     Boolean("allow.everyone.if.no.acl.found", DefaultOf{kField<&AuthorizerOptions::allow_everyone_if_no_acl_found>},

@@ -85,7 +85,7 @@ constexpr TopicRow kTopicRows[] = {
      "unclean.leader.election.enable"},
     {Text(kDataPlaneKey, kField<&TopicSettings::data_plane>, "kafka, ownership, replicated, raft",
           "Whether the brokers or an application's data plane serve the topic. It is fixed at the topic's creation.")
-         .Note("See [your own partitions](data-plane.md)."),
+         .Note("See [your own partitions](dividing-work.md)."),
      ""},
     {Long(kLeaseKey, kField<&TopicSettings::lease_ms>, Bounds{100, 600'000, 0},
           "The lease of an application's partitions; 0 means none. It can be raised, but not lowered."),
@@ -133,8 +133,7 @@ constexpr TopicRow kTopicRows[] = {
      "log.cleaner.min.compaction.lag.ms"},
     {Long("max.compaction.lag.ms", kField<&TopicSettings::max_compaction_lag_ms>, AtLeast(1),
           "The longest time before a record becomes eligible for compaction.")
-         .Note(
-             "Only closed segments are compacted, unless [the disk is full](recover.md#a-full-broker-or-controller)."),
+         .Note("Only closed segments are compacted, unless [the disk is full](recover.md#a-full-disk)."),
      "log.cleaner.max.compaction.lag.ms"},
 
     // ---- Keys without effect ----
@@ -166,7 +165,7 @@ constexpr TopicRow kTopicRows[] = {
     {Idle(
          Boolean("preallocate", kField<&TopicSettings::preallocate>, "Whether a new file gets its whole size at once."),
          "quorate preallocates only the segments that it writes with direct I/O")
-         .Note("See [disk space](deploy.md#disk-space)."),
+         .Note("See [direct I/O](../internals/data-path.md#direct-io)."),
      "log.preallocate"},
     {Idle(
          Long("remote.copy.lag.bytes", "-1", AtLeast(-1), "With tiered storage: how many bytes may wait to be copied."),

@@ -41,7 +41,7 @@ int16_t HighestVersion(const ControllerConfig& config);
 void RaiseToMinVersion(const ControllerConfig& config, metadata::Slot& unmarked, Draft& draft);
 
 // Raises the feature quorate.version by one level, if every registered broker, voter and observer supports that level
-// (docs/manual/operations.md). The function never lowers the level.
+// (docs/manual/upgrade.md). The function never lowers the level.
 RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const ControllerConfig& config, Draft& draft);
 
 // ---- Reassignments --------------------------------------------------------------------------------------------------

@@ -2,7 +2,7 @@
 
     budgets.py build/release/bench/compare/budgets_host --groups 1000 10000
 
-It fails if a peak exceeds its bound in docs/manual/reference/many-groups.md. QUORATE_BENCH_FOLDER selects the disk.
+It fails if a peak exceeds its bound in include/quorate/quorum_host.h. QUORATE_BENCH_FOLDER selects the disk.
 
 The hosts know three commands (hosts.py):
 

@@ -21,7 +21,7 @@
 // transition, sees half of it, and may call back in. Effects are looked at when the event is over.
 //
 // The protocol is KRaft's (KIP-595, 853, 996): followers fetch, the leader never pushes to somebody who did not ask.
-// Where it departs from KRaft and from the Raft paper, and why, is docs/manual/kafka-compatibility.md.
+// Where it departs from KRaft and from the Raft paper, and why, is in docs/internals/protocol.md.
 //
 // The driver stores each ElectionState and carries each Message whole, standings included (quorate/history.h). It
 // proposes nothing while holds_proposals(), and obeys Effects::forget_applied. tests/install/raft/main.cc is such a

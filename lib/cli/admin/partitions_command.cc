@@ -128,7 +128,7 @@ int RunPartitionsRecover(const PartitionsArgs& args, AdminClient& admin, const C
     }
     if (partition.state == RaftState::kNoRecords && !args.force) {
       exit_code = Fail(context, absl::StrCat("No running instance has records of ", name),
-                       "Start one that has, or see \"All replicas are lost\" in docs/manual/sharded-operations.md.");
+                       "Start one that has, or see \"All replicas are lost\" in docs/manual/recover.md.");
       continue;
     }
     const absl::Status recovered = args.execute ? RecoverPartition(admin, partition, args.force) : absl::OkStatus();

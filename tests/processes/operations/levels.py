@@ -1,4 +1,4 @@
-"""The highest levels that release 1.1 and this one know (docs/manual/reference/upgrades.md)."""
+"""The highest levels that release 1.1 and this one know (docs/internals/formats/levels.md)."""
 
 import re
 from pathlib import Path

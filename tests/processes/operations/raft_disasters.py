@@ -1,4 +1,4 @@
-"""Follows docs/manual/sharded-operations.md on real instances: probes, a backup and its restore, and lost voters.
+"""Follows docs/manual/backup.md and recover.md on real instances: probes, a backup and its restore, and lost voters.
 
     raft_disasters.py PROGRAM LEDGER_MEMBER [SCENARIO...]
 """

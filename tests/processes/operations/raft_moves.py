@@ -1,4 +1,4 @@
-"""Moves the replicas of a Raft topic with the operator's commands, as docs/manual/placement.md describes.
+"""Moves the replicas of a Raft topic with the operator's commands, as docs/manual/change.md describes.
 
     raft_moves.py PROGRAM LEDGER_MEMBER
 """

@@ -1,4 +1,4 @@
-// The operator of --recoveries, who follows docs/manual/sharded-operations.md and the remedies of health.
+// The operator of --recoveries, who follows docs/manual/recover.md and the remedies of health.
 #ifndef QUORATE_TESTS_SIMULATOR_CLUSTER_STORE_RECOVERIES_H_
 #define QUORATE_TESTS_SIMULATOR_CLUSTER_STORE_RECOVERIES_H_
 

@@ -275,7 +275,7 @@ void BudgetWorld::CheckBound(absl::string_view what, uint64_t value, uint64_t bo
   if (value > bound) Fail(absl::StrCat(what, ": ", value, ", and the bound is ", bound));
 }
 
-// The bounds are those of docs/manual/reference/many-groups.md.
+// The bounds are those of QuorumHostOptions, in quorate/quorum_host.h.
 void BudgetWorld::CheckBudgets(BudgetHost& host) {
   const HostDescription own = host.host->Describe();
   host.largest_log = std::max(host.largest_log, own.log_bytes);

@@ -116,7 +116,7 @@ absl::Status FirstSchema::CheckPragmas(bool has_note) {
       "SQLite: SqliteOptions::set_up leaves these pragmas on: [", pragmas_, "], and the database in ",
       options_->directory, " has run with [", *stored,
       "]. Members restart at different offsets, and would differ. If the others have run with those too, keep set_up "
-      "as it was, and switch the pragma in a migration (docs/manual/sqlite.md). If this member alone has, its state "
+      "as it was, and switch the pragma in a migration (docs/manual/databases.md). If this member alone has, its state "
       "may be wrong. ",
       UnlessLastCopy("set its data directory and its database aside, and start it empty"),
       ". To overrule this check, remove ", path));
