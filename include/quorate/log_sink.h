@@ -1,7 +1,10 @@
 // File: quorate/log_sink.h
 //
-// Where a node's log lines go. quorate never writes to stderr by itself: a host passes a sink, or
-// none. One line is one event, as key=value pairs: "event=become_leader epoch=7 offset=42".
+// Where a node's log lines go. A node logs only to the sink that you pass, and nowhere if you pass none. One line is
+// one event, as key=value pairs: "event=become_leader epoch=7 offset=42".
+//
+// Two parts of the library take no sink, and write to stderr: a ProposalClient, if one of its callbacks throws, and the
+// conformance tests (quorate/testing/conformance_options.h).
 #ifndef QUORATE_LOG_SINK_H_
 #define QUORATE_LOG_SINK_H_
 

@@ -71,7 +71,9 @@ struct ProposalClientOptions {
   // applies at most once. The outcome stays unknown only if the deadline passes, or the session expires between two
   // attempts.
   bool exactly_once = false;
-  std::optional<TlsOptions> tls = {};  // nullopt: plain connections
+  // nullopt: plain connections. If the port has TLS and this option is unset, a call keeps trying until its timeout,
+  // and its error ends with "check security.protocol".
+  std::optional<TlsOptions> tls = {};
   // If set, only this cluster's servers take even the first call, whoever has their addresses. It is
   // QuorumMemberOptions::cluster_name, or a ClusterId's text. The servers need release 0.5.
   std::string cluster_name = {};

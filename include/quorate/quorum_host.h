@@ -176,7 +176,11 @@ struct HostDescription {
 struct HostHealth {
   // Worst first. All groups with the same kind of problem share one entry. A probe fails if an entry blocks it.
   std::vector<HealthProblem> problems = {};
-  std::map<std::string, std::vector<ClusterId>> groups = {};  // by the kind of their problem; sorted
+  // By the kind of their problem; sorted. A host knows only its own replicas, so ask every running host, and join the
+  // answers. A group lacks a working copy if any host lists it under `voter_unreachable`, `too_few_voters`, `not_open`,
+  // `not_voting` or `replica_unsound`. Under `voter_behind` the copy only lags, and under `no_leader` the group may
+  // have no majority.
+  std::map<std::string, std::vector<ClusterId>> groups = {};
 };
 
 class QuorumHost {

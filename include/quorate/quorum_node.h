@@ -99,6 +99,8 @@ struct QuorumOptions {
   Founding founding = Founding::kDefault;
   // The state machine already has data, with which a new quorum begins. This node must found it as the only voter. The
   // others join empty, and copy its state. Unset it once this node has been ready.
+  // A plain StateMachine works too, if it has CaptureSnapshot. Fill it before the node opens, at each start with this
+  // option, because the node can't tell that the data are missing. docs/manual/databases.md has the steps.
   bool existing_state = false;
   // This node raises the quorum's level no higher (quorate/quorum_level.h). It doesn't lower a level that has risen.
   // A value below kQuorumLevelMin counts as that, with a warning.

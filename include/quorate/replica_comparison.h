@@ -4,8 +4,9 @@
 //
 // By default, a digest is a hash of the state's snapshot, which a reader thread computes. If equal states can give
 // different snapshots, or the state machine takes none, override StateMachine::DigestForComparison or set the option
-// `digest`, on every member. Apply pauses while such a digest is computed, so for a large state override
-// CaptureDigestForComparison too. A release that computes its digest differently needs a higher `host_version`.
+// `digest`, on every member. Apply pauses while such a digest is computed. So for a large state, override
+// CaptureDigestForComparison beside DigestForComparison, and leave the option unset, because it takes the place of both
+// methods. A release that computes its digest differently needs a higher `host_version`.
 //
 // The automatic comparisons of databases need quorum level 7, and hold up no write. Where the adapter's digests differ,
 // the application's own digest decides, if it has one. With a database, a line of ToString may end in "refusals=…", a

@@ -13,6 +13,9 @@
 // A record applies whole or is refused, and its SQL has one result on all members. The leader runs it before it logs
 // it, so one that fails, never ends or would fill a disk costs only its caller an error.
 //
+// A quorum that began with an earlier release, or whose level is held, gets these rules only at level 7. Until then an
+// error from ApplyRecord can halt all nodes, and random() can be predicted (docs/internals/formats/levels.md).
+//
 // Link quorate::sqlite. Call the methods only on the apply thread: in ApplyRecord, a read, a query or a digest.
 // Other threads read through a View.
 //

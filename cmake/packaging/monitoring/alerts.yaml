@@ -27,8 +27,15 @@ groups:
         annotations:
           summary: "The cluster refuses some requests: {{ $labels.kind }}"
           description: Run quorate health for the remedy.
+      - alert: QuorateReplicaFailed
+        expr: max by (job, kind) (quorate_health_problems{kind=~"replica_unsound|database_unsound|raft_replica_failed|not_open"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "A replica is wrong, or has stopped: {{ $labels.kind }}"
+          description: Run quorate health for the remedy.
       - alert: QuorateAtRisk
-        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|no_leader|halted|groups_not_ready|raft_recovery_waits|raft_topic_hidden|history_conflict|partitions_offline|partitions_without_majority|partitions_failing|partitions_waiting|import_pending|leader_lacks_records|under_min_isr|disk_offline|disk_full|records_refused|issuer_keys_missing|limit_reached|auto_create_failed|brokers_down|certificate_expiring"}) > 0
+        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|no_leader|halted|groups_not_ready|raft_recovery_waits|raft_topic_hidden|history_conflict|partitions_offline|partitions_without_majority|partitions_failing|partitions_waiting|import_pending|leader_lacks_records|under_min_isr|disk_offline|disk_full|records_refused|issuer_keys_missing|limit_reached|auto_create_failed|brokers_down|replica_unsound|database_unsound|raft_replica_failed|not_open|certificate_expiring"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -262,9 +262,10 @@ void AddPartitionsCommand(CLI::App* app, Context* context) {
 
   CLI::App* backup = add("backup", "Copy each partition's state to this machine", RunPartitionsBackup);
   backup->add_option("--to", args->directory, "A new directory")->type_name("DIR")->required();
-  CLI::Option* lost = backup->add_option("--lost", args->backup.lost, "Partitions without a working replica")
-                          ->type_name("N,N")
-                          ->delimiter(',');
+  CLI::Option* lost =
+      backup->add_option("--lost", args->backup.lost, "Partitions without a working replica; implies --alone")
+          ->type_name("N,N")
+          ->delimiter(',');
   CLI::Option* earlier =
       backup->add_option("--lost-from", args->backup.lost_from, "An earlier backup from which to take those")
           ->type_name("DIR")

@@ -585,7 +585,9 @@ void AddDecommissionCommand(CLI::App* brokers, ConnectionArgs* connection, Outpu
       ->required()
       ->transform(WholeNumber(0, INT32_MAX));
   command->add_flag("--allow-fewer-replicas", args->may_shrink, "Drop the replicas that no other broker can take");
-  command->add_flag("--cancel", args->cancel, "Stop the moves in progress, and let the broker take replicas again")
+  command
+      ->add_flag("--cancel", args->cancel,
+                 "Stop the moves in progress, clear all throttles, and let the broker take replicas again")
       ->excludes("--dry-run", "--throttle", "--allow-fewer-replicas");
   command->callback([args, command, connection, format, context] {
     args->format = *format;

@@ -53,6 +53,24 @@ tests:
           - {labels: '{alertname="QuorateAtRisk",kind="voter_lost"}', value: 1}
           - {labels: '{alertname="QuorateCertificateExpires"}', value: 1}
 
+  - name: a wrong or stopped replica is critical after five minutes, and raises no warning
+    interval: 1m
+    input_series:
+      - {series: 'quorate_node_ready{job="quorate"}', values: 1x10}
+      - {series: 'quorate_health_problems{job="quorate",kind="replica_unsound"}', values: 1x10}
+      - {series: 'quorate_health_problems{job="quorate",kind="database_unsound"}', values: 1x10}
+      - {series: 'quorate_health_problems{job="quorate",kind="raft_replica_failed"}', values: 1x10}
+      - {series: 'quorate_health_problems{job="quorate",kind="not_open"}', values: 1x10}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: []}
+      - expr: count by (alertname, severity, kind) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="QuorateReplicaFailed",severity="critical",kind="replica_unsound"}', value: 1}
+          - {labels: '{alertname="QuorateReplicaFailed",severity="critical",kind="database_unsound"}', value: 1}
+          - {labels: '{alertname="QuorateReplicaFailed",severity="critical",kind="raft_replica_failed"}', value: 1}
+          - {labels: '{alertname="QuorateReplicaFailed",severity="critical",kind="not_open"}', value: 1}
+
   - name: every other rule fires
     interval: 1m
     input_series:
