@@ -99,18 +99,32 @@ def freeze(bank: Bank, node: int) -> None:
     bank.processes[node].send_signal(signal.SIGCONT)
 
 
+def pin(bank: Bank, partitions: list[int], replicas: list[int]) -> None:
+    plan = bank.folder / "plan.json"
+    pins = [{"topic": "accounts", "partition": partition, "replicas": replicas} for partition in partitions]
+    plan.write_text(json.dumps({"version": 1, "partitions": pins}))
+    execute = ("reassign-partitions", "--execute", "--reassignment-json-file", plan)
+    wait_until("the move begins", lambda: bank.passes(*execute))
+
+    def first_leads() -> bool:
+        leaders = bank.leaders()
+        return all(leaders.get(partition, {}).get("instance") == replicas[0] for partition in partitions)
+
+    wait_until("the pin's first replica leads", first_leads)
+
+
+def check_pinned_leaders(bank: Bank) -> None:
+    """The balancer gives a newcomer a partition anyway, but would never give all of them to one instance."""
+    for first in IDS[:2]:
+        pin(bank, list(bank.leaders()), [first, *(other for other in IDS if other != first)])
+    wait_until("the pins end", lambda: bank.passes("cluster", "rebalance"))
+
+
 def move(bank: Bank, node: int) -> None:
-    """Pins a partition to a fourth instance, whose replica must then lead."""
     spare = len(IDS) + 1
     if spare not in bank.processes:
         bank.start(spare)
-    replicas = [spare, *(other for other in IDS if other != node)]
-    plan = bank.folder / "plan.json"
-    pin = {"topic": "accounts", "partition": 0, "replicas": replicas}
-    plan.write_text(json.dumps({"version": 1, "partitions": [pin]}))
-    move = ("reassign-partitions", "--execute", "--reassignment-json-file", plan)
-    wait_until("the move begins", lambda: bank.passes(*move))
-    wait_until("the pin's first replica leads", lambda: bank.leaders().get(0, {}).get("instance") == spare)
+    pin(bank, [0], [spare, *(other for other in IDS if other != node)])
 
 
 def wipe(bank: Bank, node: int) -> None:
@@ -159,6 +173,7 @@ def run(bank: Bank, rounds: int) -> None:
     bank.start(*IDS)
     bank.call(*(f"{account} {OPENING_BALANCE}" for account in ACCOUNTS))
     bank.wait_until_healthy()
+    check_pinned_leaders(bank)
     stopped, backup, faults = threading.Event(), bank.folder / "backup", [kill, freeze, wipe, move]
     with ThreadPoolExecutor(CLIENTS) as pool:
         clients = [pool.submit(keep_transferring, bank, stopped) for _ in range(CLIENTS)]
