@@ -168,10 +168,16 @@ TEST_CASE("A client whose session has expired opens another, unnoticed by its ca
   ProposalCluster cluster;
   const auto client = ProposalClient::Create({.servers = cluster.endpoints(), .exactly_once = true}).value();
   REQUIRE(testing::WaitUntil([&] { return ProposeAndWait(*client, "before").ok(); }, absl::Seconds(60)));
-  Answers<SessionId> opened;
-  QuorumNode& node = *cluster.member(cluster.Leader()).node;
-  for (uint32_t i = 0; i < QuorumOptions().sessions_max; ++i) node.OpenSession(absl::Seconds(60), opened.Next());
-  REQUIRE_FALSE(opened.Wait().empty());
+  // On a busy machine, an election or an overload fails some openings, and the client's session would then survive.
+  int64_t missing = QuorumOptions().sessions_max;
+  const auto open_missing = [&] {
+    Answers<SessionId> opened;
+    QuorumNode& node = *cluster.member(cluster.Leader()).node;
+    for (int64_t i = 0; i < missing; ++i) node.OpenSession(absl::Seconds(30), opened.Next());
+    for (const absl::StatusOr<SessionId>& session : opened.Wait()) missing -= session.ok() ? 1 : 0;
+    return missing == 0;
+  };
+  REQUIRE(testing::WaitUntil(open_missing, absl::Seconds(120)));
   const uint64_t retries = client->counters().retries;
   CHECK(ProposeAndWait(*client, "after").ok());
   CHECK(client->counters().retries > retries);
