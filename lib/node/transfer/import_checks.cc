@@ -168,8 +168,8 @@ void ImportChecks::WarnOfMissingRecords(const journal::CopiedLog& copy) {
   if (!copy.is_start_known) {
     warnings_.push_back(absl::StrCat(
         "Kafka's log start offset is unknown, so the import may include deleted records. The import finds that "
-        "offset only if the directory is named TOPIC-PARTITION and lies beside Kafka's file "
-        "log-start-offset-checkpoint. If Kafka's log began above offset ",
+        "offset only if the directory is named TOPIC-PARTITION and lies beside the files "
+        "*-offset-checkpoint of its own log directory. If Kafka's log began above offset ",
         copy.start.value(), ", run quorate delete-records"));
   }
   if (copy.offsets_between_segments > 0 && !settings_.cleanup_compact) {

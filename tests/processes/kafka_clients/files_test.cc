@@ -144,7 +144,7 @@ TEST_CASE("An import copies a partition's directory completely, or not at all", 
   };
   node.Create("theirs");
   node.Create("ours");
-  for (const char* topic : {"dot", "link", "gap"}) node.Create(topic);
+  for (const char* topic : {"mixed", "dot", "link", "gap"}) node.Create(topic);
   node.Create("table", {"cleanup.policy=compact"});
   shell(absl::StrCat("seq 1 5000 | kcat -P -b ", node.server(), " -t theirs -z lz4"));
   const std::string sent = read("theirs", "%o %T %s\\n");
@@ -185,6 +185,9 @@ TEST_CASE("An import copies a partition's directory completely, or not at all", 
   CHECK(absl::StrContains(imported.text, "into ours-0: offsets 0 to 5000."));
   using matchers::Contains;
   CHECK_THAT(imported.text, Contains("warning: Kafka's log start offset is unknown"));
+  for (const char* const name : {"/log-start-offset-checkpoint", "/replication-offset-checkpoint"})
+    std::ofstream(elsewhere + name) << "0\n1\non-another-disk 0 5\n";
+  CHECK_THAT(node.Import(elsewhere + "/theirs-0", "mixed").text, Contains("log start offset is unknown"));
   std::ofstream(elsewhere + "/log-start-offset-checkpoint") << "0\n1\ntheirs 0 777\n";
   std::filesystem::create_directory_symlink(elsewhere + "/theirs-0", elsewhere + "/link-0");
   CHECK_THAT(node.Import(elsewhere + "/theirs-0/.", "dot").text, Contains("777 to 5000.") && !Contains("warning"));

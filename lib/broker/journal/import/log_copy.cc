@@ -208,12 +208,14 @@ absl::Status Copier::ReadCheckpoints() {
   // The log may start in the middle of a segment. Kafka omits a partition that starts at its first segment.
   const absl::StatusOr<KafkaCheckpoint> start = ReadKafkaCheckpoint(job_.files, job_.from, kKafkaStartsName);
   if (!start.ok()) return start.status();
-  out_.is_start_known = start->has_file;
   out_.start = std::max(sources_.front().base, start->offset);
   if (start->offset > Offset(0)) out_.offsets_before_segments = static_cast<uint64_t>(out_.start - start->offset);
   const absl::StatusOr<KafkaCheckpoint> committed = ReadKafkaCheckpoint(job_.files, job_.from, kKafkaWatermarksName);
   if (!committed.ok()) return committed.status();
   out_.committed = committed->offset;
+  // The file of high watermarks lists every partition, so checkpoints that lack this one are another log directory's.
+  const bool are_foreign = start->offset == kNoOffset && committed->has_file && committed->offset == kNoOffset;
+  out_.is_start_known = start->has_file && !are_foreign;
   if (!job_.keeps_epochs) return absl::OkStatus();
   absl::StatusOr<std::vector<EpochStart>> listed = ReadKafkaEpochs(job_.files, job_.from);
   if (!listed.ok()) return listed.status();
