@@ -127,8 +127,8 @@ struct Stores {
   std::unique_ptr<ElectionStateStore> election_state;
   std::unique_ptr<SnapshotStore> snapshots;  // may be null
 };
-// With your stores, a violation of I-03 or I-12 means that a vote or an acknowledged record wasn't durable, and one of
-// I-28 that reopening a store failed.
+// With your stores, a failed run usually means that a vote or an acknowledged record wasn't durable, or that reopening
+// a store failed. docs/internals/rules.md explains the invariant that the report names.
 struct StorageAdapter {
   std::function<absl::Status(const SimulatedStorage&)> format = {};  // once for each disk
   // At each start. Where a file is damaged or missing: an error with its path, or that of the directory.
