@@ -61,7 +61,8 @@ TEST_CASE("the warning about unregistering a broker names its partitions, and sa
   CHECK_THAT(DescribeStranded(NodeId(1), topics),
              matchers::Contains("a replica of t-0, t-1. No other replica is in sync for t-1. "));
   CHECK_THAT(DescribeStranded(NodeId(1), topics),
-             matchers::Contains("only replica of t-1: start it again, or delete these topics. Then run: quorate"));
+             matchers::Contains("only replica of t-1: start it again, or give these records up") &&
+                 matchers::Contains("Then run: quorate"));
   CHECK(DescribeStranded(NodeId(3), topics).empty());
 }
 

@@ -97,7 +97,8 @@ class CommandClient final : public MemberAdminClient {
     if (!has_answer) return failure;
     if (best.empty() && !group.is_zero()) {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                       absl::StrCat("none of the hosts that answer has the group ", group.ToString(), " open"));
+                       absl::StrCat("none of the hosts that answer has the group ", group.ToString(),
+                                    " open: check its name, and name all hosts as servers"));
     }
     std::vector<MemberList> lists;
     lists.reserve(best.size());

@@ -49,8 +49,8 @@ absl::Status CheckHosts(const std::vector<Voter>& wanted, const HostDescription&
     if (peer == host.peers.end())
       return RefuseCommand(Reason::kNotCaughtUp, "host ", voter.key.id.value(), " has never connected: start it first");
     if (voter.endpoints.empty() || !SameAddress(voter.endpoints.front(), peer->endpoint))
-      return RefuseCommand(Reason::kInvalidArgument, "host ", voter.key.id.value(), " is at ",
-                           peer->endpoint.Address());
+      return RefuseCommand(Reason::kInvalidArgument, "host ", voter.key.id.value(), " is at ", peer->endpoint.Address(),
+                           ", and not at the address in your list");
   }
   return wanted.empty() ? RefuseCommand(Reason::kInvalidArgument, "the list of voters is empty") : absl::OkStatus();
 }

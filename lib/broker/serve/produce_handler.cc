@@ -120,11 +120,13 @@ void ReportRefusal(const BrokerContext& context, const PartitionTable& table,
   // These errors only tell a client to refresh its metadata, so they aren't warnings.
   const bool is_routine = slot.error_code == wire::kNotLeaderOrFollower || slot.error_code == wire::kUnknownTopicId ||
                           slot.error_code == wire::kUnknownTopicOrPartition;
+  const char* const usual_cause =
+      slot.error_code == wire::kKafkaStorageError ? "the partition's disk is full, offline or hung" : "";
   context.log_sink->Write(
       is_routine ? LogLevel::kInfo : LogLevel::kWarning, "broker",
       absl::StrCat("event=produce_refused error=", KafkaErrorName(slot.error_code), " batches=", batches,
                    " topic=", QuotedText(by_id.has_value() ? by_id->name : absl::string_view(topic.name)),
-                   " partition=", slot.index, " cause=", QuotedText(slot.error_message.value_or(""))));
+                   " partition=", slot.index, " cause=", QuotedText(slot.error_message.value_or(usual_cause))));
 }
 
 }  // namespace

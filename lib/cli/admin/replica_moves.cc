@@ -430,6 +430,9 @@ int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& 
               "Delete them with quorate configs --alter");
 }
 
+constexpr absl::string_view kSaveSoleReplicas =
+    "start it again, or give these records up as under \"An offline partition\" in docs/manual/recover.md";
+
 // Fails if the cluster doesn't know the broker, or if the broker is down and holds the only replica of a partition.
 absl::Status CheckDecommission(NodeId broker, const ClusterPlacement& placement) {
   if (absl::Status known = CheckBrokerIsKnown(broker, placement); !known.ok()) return known;
@@ -439,7 +442,7 @@ absl::Status CheckDecommission(NodeId broker, const ClusterPlacement& placement)
   }
   if (only_there.empty() || placement.running.contains(broker)) return absl::OkStatus();
   return Bad(absl::StrCat("broker ", broker.value(), " isn't running, and has the only replica of ",
-                          ListSome(only_there), "; start it, or delete these topics"));
+                          ListSome(only_there), "; ", kSaveSoleReplicas));
 }
 
 // Returns the command that removes the node from the metadata quorum, or an empty string if the node doesn't vote.
@@ -652,10 +655,10 @@ std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>&
   }
   if (stranded.empty()) return "";
   // The remedy is `brokers decommission`. That command fails if the broker is stopped and has the only replica of a
-  // partition. In that case, the user must first restart the broker or delete the topic.
+  // partition. In that case, the user must first restart the broker or give the records up.
   const std::string remedy = only_there.empty() ? std::string("To replace them, run")
                                                 : absl::StrCat("It has the only replica of ", ListSome(only_there),
-                                                               ": start it again, or delete these topics. Then run");
+                                                               ": ", kSaveSoleReplicas, ". Then run");
   return absl::StrCat("broker ", broker.value(), " strands a replica of ", ListSome(stranded), ". ",
                       offline.empty() ? "" : absl::StrCat("No other replica is in sync for ", ListSome(offline), ". "),
                       remedy, ": quorate brokers decommission ", broker.value());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/common/file_access.h"
@@ -64,6 +65,8 @@ std::string RemedyFor(const absl::Status& status) {
   if (KafkaErrorOf(status) == kafka_errors::kInvalidReplicationFactor) {
     return "Start more brokers, or ask for fewer copies with --replication-factor";
   }
+  if (absl::StrContains(status.message(), "this port doesn't serve /quorate.v1.Admin/"))
+    return "A QuorumMember or a QuorumHost takes commands only if its program sets the option admin";
   switch (ReasonOf(status)) {
     case Reason::kUnreachable:
       return OutcomeOf(status) == Outcome::kUnknown

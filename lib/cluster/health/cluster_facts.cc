@@ -282,7 +282,8 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
                       "quorate leader-election --election-type unclean ",
                       partitions.offline.first, ", which may lose records",
                       partitions.offline.count > 1 ? ", and decide likewise for each other partition" : "",
-                      "; if none is left, delete the topic"));
+                      ". That needs a running replica: if none is left, first start its broker on an empty disk, or "
+                      "reassign the partition"));
   if (partitions.awaiting_import.count > 0) {
     problems->push_back(MakeProblem("import_pending", absl::StrCat("the records from Kafka are awaited in ",
                                                                    ExamplesOf(partitions.awaiting_import))));

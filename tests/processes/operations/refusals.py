@@ -373,6 +373,7 @@ def unusable_directory(nodes: Single) -> None:
     (nodes.data(1) / "blocked-0").write_text("a file in the directory's place")
     wait_until("records are refused", lambda: client.produce("blocked") == 56)
     nodes.await_problem("records_refused", "blocked-0", "Correct that directory")
+    require('topic="blocked" partition=0 cause="the partition\'s disk' in nodes.log(1), "the log names no cause")
     (nodes.data(1) / "blocked-0").unlink()
     nodes.await_health()
     wait_until("records are accepted", lambda: client.produce("blocked") == 0)

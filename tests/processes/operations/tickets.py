@@ -98,13 +98,16 @@ def check_texts() -> None:
     require(shown in (EXAMPLE / "client.py").read_text(), "the manual shows another Python client")
 
 
-def check_readme(members: Members) -> None:
+def check_readme(members: Members, quorate: str) -> None:
     needed = members.run("ldd", members.program)
     require(not re.search("grpc|sqlite|rocksdb|jansson|curl", needed), f"OpenTcp needs too many libraries: {needed}")
     members.start(1, 2)
     wait_until("a member says whom it waits for", lambda: f"no answer from {members.address(3)}" in members.log(1), 50)
     members.start(3)
     wait_until("each member has a ticket of its own", lambda: members.tickets() == [1, 2, 3])
+    listed = subprocess.run([quorate, "member", "list", "--bootstrap-server", members.address(1)], capture_output=True,
+                            text=True, timeout=TIMEOUT_S, check=False)
+    expect(listed.stderr, "error: .*sets the option admin")
     members.kill(*IDS)
     members.start(1, 3)
     wait_until("two restarted members have the next tickets", lambda: members.tickets() == [1, 2, 3, 4, 5])
@@ -172,7 +175,7 @@ def main() -> None:
     quorate, tickets, ticket_service, protos = sys.argv[1:]
     check_texts()
     with three_nodes(tickets, {}, Members) as members:
-        check_readme(members)
+        check_readme(members, quorate)
     with three_nodes(quorate, {}, Service) as service:
         service.programs = dict.fromkeys(IDS, ticket_service)
         for name in ("ca", "alice", "operator", *IDS):
