@@ -430,8 +430,9 @@ QuorumDescription Engine::Describe() {
     out.priority = priority_;
     out.level = level_gate_.level();
     const bool is_state_outside_log = out.leader != kNoNode && snapshot_driver_.IsStateOutsideLog();
-    out.problems = context_.problems.List(ObserveProblems(
-        {context_, out, peers_, catch_up_, roll_call_, lag_, snapshot_schedule_, is_state_outside_log}));
+    out.problems =
+        context_.problems.List(ObserveProblems({context_, out, peers_, catch_up_, roll_call_, lag_, snapshot_schedule_,
+                                                is_state_outside_log, caller_.IsRefusingWrites()}));
     out.not_ready = WhatBlocks(out.problems, Blocks::kReadiness);
   });
   return out;

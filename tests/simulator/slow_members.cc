@@ -73,7 +73,7 @@ class SlowMembers {
     // No two machines are equally fast, and the slowest sets the capacity.
     for (TimedApply& apply : applies_) apply.SlowDown(per_record_ * (97 + random_.Below(4)) / 100);
     OverloadTrial trial{std::bind_front(&SlowMembers::WriteAtReadyMember, this),
-                        std::bind_front(&SlowMembers::RunFor, this), [this] { return LeaderReports("overloaded"); },
+                        std::bind_front(&SlowMembers::RunFor, this), [this] { return AnyReports("overloaded"); },
                         [this](const std::string& text) { quorum_.Trace(text); }};
     trial.MixDeadlines(random_, per_record_ + 6 * deployment_.network.delay + 2 * deployment_.latencies.disk);
     std::string fault;
@@ -155,6 +155,15 @@ class SlowMembers {
   bool LeaderReports(const std::string& kind) {
     FindLeader();
     return std::ranges::count(quorum_.At(leader_).node->Describe().problems, kind, &HealthProblem::kind) > 0;
+  }
+
+  // Followers may refuse so many writes with short timeouts that the leader has none to refuse.
+  bool AnyReports(const std::string& kind) {
+    for (int index = 0; index < std::ssize(applies_); ++index) {
+      const auto& node = quorum_.At(index).node;
+      if (node != nullptr && std::ranges::count(node->Describe().problems, kind, &HealthProblem::kind) > 0) return true;
+    }
+    return false;
   }
 
   bool IsReadyVoter(int index) {

@@ -230,6 +230,7 @@ void LeaderCaller::HoldHastyWrites(Instant now, absl::Duration apply_wait) {
       return false;
     }
     if (refusal.ok()) {
+      refusing_until_ = now + kCaughtUpLag / 2;
       refusal = MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                           absl::StrCat("node ", context_.options.self.id.value(),
                                        " can't apply the write in time: its committed records wait for ",

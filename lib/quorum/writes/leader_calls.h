@@ -122,6 +122,9 @@ class LeaderCaller {
   [[nodiscard]] bool empty() const { return calls_.empty(); }
   [[nodiscard]] Instant NextDeadline() const;
   [[nodiscard]] absl::Status DeadlineError() const;
+  // Whether this follower has lately refused a write that it couldn't have applied in time. The leader sees none of
+  // those.
+  [[nodiscard]] bool IsRefusingWrites() const { return context_.Now() < refusing_until_; }
 
  private:
   struct Pending {
@@ -171,6 +174,7 @@ class LeaderCaller {
   NodeId leader_ = kNoNode;
   Epoch epoch_;
   Instant next_message_at_;
+  Instant refusing_until_;
   bool is_gathering_ = false;
 };
 

@@ -69,6 +69,9 @@ void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* p
     problems->push_back(MakeProblem("apply_behind/refusing",
                                     "committed records wait " + text(member.lag.own_wait()) +
                                         " for the state machine, so writes with the default timeout are refused here"));
+  } else if (member.is_refusing_writes) {
+    problems->push_back(
+        MakeProblem("overloaded", "this follower refuses writes that it can't apply within their timeout"));
   }
   const absl::Duration disk_stall = member.context.options.timeouts.disk_stall;
   if (disk_stall > absl::ZeroDuration() && quorum.disk_age >= disk_stall) {

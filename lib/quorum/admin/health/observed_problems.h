@@ -27,6 +27,7 @@ struct ObservedMember {
   const Lag& lag;
   const SnapshotSchedule& snapshots;
   bool is_state_outside_log = false;
+  bool is_refusing_writes = false;
 };
 
 std::vector<HealthProblem> ObserveProblems(const ObservedMember& member);
