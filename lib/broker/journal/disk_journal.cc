@@ -117,7 +117,11 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   scrubber_ = std::make_unique<Scrubber>(
       options_, Scrubber::Parts{&catalog_, &damage_, &reader_, settler_.get(), settle_executor_.get()});
   scrubber_->Start();
-  const Purger::Parts purger{segments_.get(), &catalog_, space_.get(), &queue_, settle_executor_.get()};
+  const auto check_clock = [this, before = AppendTime::Now(options_.clock, options_.stamp)]() mutable {
+    const AppendTime now = AppendTime::Now(options_.clock, options_.stamp);
+    if (WasSetForward(std::exchange(before, now), now)) settler_->WantCatalogs();
+  };
+  const Purger::Parts purger{segments_.get(), &catalog_, space_.get(), &queue_, settle_executor_.get(), check_clock};
   purger_ = std::make_unique<Purger>(options_, purger);
   purger_->Start();
   settler_->Wake();

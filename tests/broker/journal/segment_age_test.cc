@@ -42,6 +42,28 @@ struct Backfill : Machine {
   const std::shared_ptr<broker::KeptLog> lines = std::make_shared<broker::KeptLog>();
 };
 
+// A busy partition whose files have modification times.
+struct DatedLog : BusyLog {
+  DatedLog() {
+    SetClockYearsLater(&machine);
+    machine.options.files = &files;
+    machine.options.stamp = [this](int64_t wall_ms, Instant) {
+      return is_outvoted ? wall_ms + absl::ToInt64Milliseconds(absl::Hours(1000)) : wall_ms;
+    };
+  }
+  ~DatedLog() { machine.Stop(); }
+
+  void Backfill() {
+    BecomeBusy();
+    machine.journal->RaiseWatermark(Key(0), Offset(end()));
+    machine.RunFor(absl::Seconds(2));
+    files.modified_ms = absl::ToUnixMillis(machine.clock.WallNow());
+  }
+
+  SendableFiles files{&machine.files};
+  bool is_outvoted = false;  // other nodes have shown that the clock is 1,000 hours behind
+};
+
 TEST_CASE("Retention counts from a backfill's append, and a restart neither forgets nor renews that time", "[age]") {
   Backfill log;
   log.Add(0);
@@ -110,6 +132,77 @@ TEST_CASE("A backfill outlasts the correction of a clock that was far behind at 
   CHECK(StartAfter(&log, {.age = absl::Hours(1)}) == Offset(0));
   log.clock.Advance(absl::Hours(2));
   CHECK(StartAfter(&log, {.age = absl::Hours(1)}) == Offset(1));
+}
+
+TEST_CASE("A backfill outlasts a crash although a clock that was far behind has dated its files", "[age]") {
+  DatedLog log;
+  log.machine.clock.JumpWall(-absl::Hours(1000));
+  log.Start();
+  log.Backfill();
+  log.Crash(testing::Survival::kRandom);
+  const bool is_right_at_start = GENERATE(false, true);
+  if (is_right_at_start) log.machine.clock.JumpWall(absl::Hours(1000));
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  if (!is_right_at_start) log.machine.clock.JumpWall(absl::Hours(1000));
+  if (GENERATE(false, true)) {
+    log.machine.Settle();
+    log.machine.Stop();
+    REQUIRE(log.machine.Start() == absl::OkStatus());
+  }
+  CHECK(StartAfter(&log.machine, {.age = absl::Hours(1)}) == Offset(0));
+  log.machine.clock.Advance(absl::Hours(2));
+  CHECK(StartAfter(&log.machine, {.age = absl::Hours(1)}) == Offset(log.end()));
+}
+
+TEST_CASE("A clock that is far behind only after a crash doesn't age a backfill", "[age]") {
+  DatedLog log;
+  log.Start();
+  log.Backfill();
+  log.Crash(testing::Survival::kRandom);
+  log.machine.clock.JumpWall(-absl::Hours(1000));
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  log.machine.Settle();
+  log.machine.Stop();
+  log.machine.clock.JumpWall(absl::Hours(1000));
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  CHECK(StartAfter(&log.machine, {.age = absl::Hours(1)}) == Offset(0));
+}
+
+TEST_CASE("A crash doesn't renew the segments that a partition had before it became busy", "[age]") {
+  DatedLog log;
+  log.Start();
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 20 * kBusyBytes});
+  log.Append(20 * kBusyBytes);
+  log.machine.Settle();
+  log.machine.clock.Advance(absl::Hours(2));
+  log.Backfill();
+  log.Crash(testing::Survival::kRandom);
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  CHECK(StartAfter(&log.machine, {.age = absl::Hours(1)}) == Offset(1));
+}
+
+TEST_CASE("An idle journal stores the correction of its clock, so that a crash doesn't undo it", "[age]") {
+  DatedLog log;
+  log.machine.options.shrink_after = absl::Minutes(1);
+  log.machine.clock.JumpWall(-absl::Hours(1000));
+  log.Start();
+  log.Backfill();
+  log.machine.Settle();
+  log.machine.RunFor(absl::Minutes(5));
+  if (GENERATE(false, true)) {
+    log.machine.clock.JumpWall(absl::Hours(1000));
+    log.machine.RunFor(absl::Seconds(10));
+  } else {
+    log.is_outvoted = true;
+    log.machine.RunFor(absl::Seconds(10));
+    log.machine.clock.JumpWall(absl::Hours(1000));
+    log.is_outvoted = false;
+  }
+  log.Crash(testing::Survival::kRandom);
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  CHECK(StartAfter(&log.machine, {.age = absl::Hours(1)}) == Offset(0));
+  log.machine.clock.Advance(absl::Hours(2));
+  CHECK(StartAfter(&log.machine, {.age = absl::Hours(1)}) == Offset(log.end()));
 }
 
 TEST_CASE("Appends whose timestamps stand still don't keep a segment open", "[age]") {

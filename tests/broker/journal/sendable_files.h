@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -62,7 +63,7 @@ class SendableFiles final : public FileSystem {
     return common_sync ? files_->SyncAll(path) : absl::UnimplementedError("switched off");
   }
   absl::StatusOr<PathInfo> Describe(const std::string& path) override {
-    return PathInfo{.device = path == on_other_disk ? 1u : 0u};
+    return PathInfo{.device = path == on_other_disk ? 1u : 0u, .modified_ms = modified_ms};
   }
 
   [[nodiscard]] size_t open() const { return open_; }
@@ -71,6 +72,7 @@ class SendableFiles final : public FileSystem {
   bool common_sync = true;
   std::string on_other_disk;  // the directory that appears to lie on another file system
   bool has_links = false;     // every file appears to have another hard link
+  int64_t modified_ms = -1;   // of every file
 
  private:
   FileSystem* const files_;

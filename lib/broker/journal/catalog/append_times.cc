@@ -31,6 +31,14 @@ void DecodeAppendTimes(absl::string_view times, Catalog* catalog) {
   }
 }
 
+void ReplayAppendTimes(absl::Span<const LogSegment> present, absl::Span<LogSegment> replayed) {
+  for (LogSegment& segment : replayed) {
+    const auto* const known = std::ranges::lower_bound(present, segment.base, {}, &LogSegment::base);
+    const bool is_unchanged = known != present.end() && known->base == segment.base && known->bytes == segment.bytes;
+    segment.appended = is_unchanged ? known->appended : AppendTime{.is_since_start = true};
+  }
+}
+
 void CompleteAppendTimes(FileSystem* files, const std::string& path, AppendTime now, Catalog* catalog) {
   for (auto& [key, log] : catalog->partitions) {
     for (LogSegment& segment : log.segments) {
@@ -41,9 +49,16 @@ void CompleteAppendTimes(FileSystem* files, const std::string& path, AppendTime 
       const std::string directory = JoinPath(path, PartitionDirectoryName(log.topic, key.partition));
       const absl::StatusOr<PathInfo> file =
           files->Describe(JoinPath(directory, OffsetFileName(segment.base, kLogSuffix)));
-      if (file.ok() && file->modified_ms >= 0) segment.appended.wall_ms = file->modified_ms;
+      if (!file.ok() || file->modified_ms < 0) continue;
+      // The clock may also be behind now, as after a power cut, so the file's time remains a lower bound.
+      if (!segment.appended.is_since_start || file->modified_ms > now.wall_ms)
+        segment.appended.wall_ms = file->modified_ms;
     }
   }
+}
+
+bool WasSetForward(const AppendTime& before, const AppendTime& now) {
+  return absl::Milliseconds(now.wall_ms - before.wall_ms) - (now.monotonic - before.monotonic) > absl::Minutes(1);
 }
 
 }  // namespace quorate::journal

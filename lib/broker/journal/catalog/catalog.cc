@@ -6,6 +6,7 @@
 #include "base/little_endian.h"
 #include "base/simulation.h"
 #include "broker/batches/record_batch.h"
+#include "broker/journal/catalog/append_times.h"
 #include "broker/journal/catalog/damaged_ranges.h"
 #include "broker/journal/catalog/extent.h"
 
@@ -160,13 +161,16 @@ bool Catalog::Replay(const FrameHeader& frame, absl::string_view body) {
       return true;
     }
     case FrameKind::kExtent: {
-      const std::optional<Extent> extent = DecodeExtent(body);
-      if (extent.has_value()) ReplayExtent(frame, *extent);
-      return extent.has_value();
+      std::optional<Extent> extent = DecodeExtent(body);
+      if (!extent.has_value()) return false;
+      if (const PartitionLog* log = FindFor(frame)) ReplayAppendTimes(log->segments, absl::MakeSpan(extent->segments));
+      ReplayExtent(frame, *extent);
+      return true;
     }
     case FrameKind::kChange: {
-      const std::optional<Change> change = DecodeChange(body);
+      std::optional<Change> change = DecodeChange(body);
       if (!change.has_value()) return false;
+      ReplayAppendTimes({}, absl::MakeSpan(change->segments));  // an import's
       ApplyChange(frame, *change);
       if (change->type == Change::Type::kDamage) ReplayDamage(frame, change->damage);
       // The partition's earlier log in this directory is gone. Repeating its removal would delete the imported files.

@@ -61,6 +61,7 @@ void Purger::Schedule(Instant now) {
 
 void Purger::Check(Instant previous) {
   if (stopping_ || !parts_.queue->health().failure.ok()) return;
+  parts_.on_check();
   const Instant now = options_.clock->Now();
   const uint64_t appends = parts_.catalog->With([](const Catalog& catalog) { return catalog.appends; });
   if (std::exchange(appends_, appends) != appends) {

@@ -15,6 +15,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <utility>
 
 #include "broker/journal/catalog/catalog.h"
 #include "broker/journal/free_space.h"
@@ -33,8 +35,9 @@ class Purger {
     FreeSpace* space;
     WriteQueue* queue;
     Executor* executor;
+    std::function<void()> on_check;  // runs every few seconds, so that an idle journal needs no further timer
   };
-  Purger(const JournalOptions& options, const Parts& parts) : options_(options), parts_(parts) {}
+  Purger(const JournalOptions& options, Parts parts) : options_(options), parts_(std::move(parts)) {}
 
   void Start();
   void Stop() { stopping_ = true; }  // from any thread
