@@ -12,6 +12,7 @@
 #include "base/problem_kinds.h"
 #include "base/utf8.h"
 #include "base/voter_check.h"
+#include "cluster/health/topic_queries.h"
 #include "metadata/hosting.h"
 #include "metadata/losses_section.h"
 #include "metadata/min_isr.h"
@@ -33,6 +34,12 @@ constexpr size_t kExamplesMax = 3;
 constexpr size_t kLoneLeadersMax = 1000;
 constexpr size_t kInternalReplicas = 3;
 constexpr int64_t kLowDiskPercent = 5;
+constexpr absl::string_view kCoordinatorTopics[] = {"__consumer_offsets", "__transaction_state", "__share_group_state"};
+
+void CountReplicas(absl::string_view topic, const PartitionInfo& partition, std::map<std::string, size_t>* by_topic) {
+  size_t& fewest = by_topic->try_emplace(std::string(topic), SIZE_MAX).first->second;
+  fewest = std::min(fewest, partition.replicas.size());
+}
 
 void Count(absl::string_view topic, int32_t index, const PartitionInfo& partition, PartitionFacts::Tally* tally) {
   if (tally->count++ == 0) tally->first = absl::StrCat("--topic ", topic, " --partition ", index);
@@ -412,7 +419,16 @@ int32_t MinIsrOf(const MetadataImage& image, const TopicId& topic, int32_t fallb
 
 PartitionFacts PartitionFacts::Of(const MetadataImage& image, int32_t fallback_min_isr) {
   PartitionFacts facts;
-  image.ForEachTopic([&](const TopicInfo& topic) {
+  facts.has_raft_topics = HasRaftTopic(image);
+  for (const absl::string_view name : kCoordinatorTopics) {
+    const std::optional<TopicInfo> topic = image.FindTopic(name);
+    if (!topic.has_value()) continue;
+    image.ForEachPartition(topic->id, [&](const PartitionId& /*id*/, const PartitionInfo& partition) {
+      CountReplicas(name, partition, &facts.internal_replicas);
+      return true;
+    });
+  }
+  ForEachTopicOutOfSync(image, [&](const TopicInfo& topic) {
     const int32_t min_isr = MinIsrOf(image, topic.id, fallback_min_isr);
     image.ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
       facts.Add(topic.name, id.partition, partition, min_isr);
@@ -438,17 +454,11 @@ void PartitionFacts::AddFailing(absl::string_view topic, int32_t index, NodeId n
 }
 
 void PartitionFacts::Add(absl::string_view topic, int32_t index, const PartitionInfo& partition, int32_t min_isr) {
-  if (topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state") {
-    size_t& fewest = internal_replicas.try_emplace(std::string(topic), SIZE_MAX).first->second;
-    fewest = std::min(fewest, partition.replicas.size());
-  }
+  if (std::ranges::count(kCoordinatorTopics, topic) > 0) CountReplicas(topic, partition, &internal_replicas);
   const bool is_raft = min_isr == kMajorityOfVoters;
   has_raft_topics |= is_raft;
   if (!is_raft && AwaitsImport(partition)) return Count(topic, index, partition, &awaiting_import);
   const PartitionHealth health = HealthOf(partition, min_isr);
-  if (health != PartitionHealth::kOffline && partition.replicas.size() == 1 && !unreplicated_topics.contains(topic)) {
-    unreplicated_topics.emplace(topic);
-  }
   if (health == PartitionHealth::kOk) return;
   for (const NodeId replica : partition.replicas) {
     if (health != PartitionHealth::kOffline && partition.InIsr(replica)) continue;

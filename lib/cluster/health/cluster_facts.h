@@ -11,13 +11,14 @@
 #define QUORATE_CLUSTER_HEALTH_CLUSTER_FACTS_H_
 
 #include <cstdint>
-#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "quorate/health.h"
@@ -51,6 +52,7 @@ struct PartitionFacts {
     bool is_sole = false;  // the partition has no other replica
   };
 
+  // The same as adding every partition of `image`. While all are in sync, it scans none but those of internal topics.
   static PartitionFacts Of(const MetadataImage& image, int32_t fallback_min_isr);
   void Add(absl::string_view topic, int32_t index, const PartitionInfo& partition, int32_t min_isr);
   // `node` is the last one that gave the partition up.
@@ -59,10 +61,9 @@ struct PartitionFacts {
 
   Tally offline = {};
   Tally under_min_isr = {};
-  Tally under_replicated = {};                                  // includes the partitions of `under_min_isr`
-  std::map<std::string, size_t> internal_replicas = {};         // each internal topic's lowest replica count
-  std::vector<LoneLeader> lone_leaders = {};                    // at most 1,000
-  std::set<std::string, std::less<>> unreplicated_topics = {};  // those with a led partition of one replica
+  Tally under_replicated = {};                           // includes the partitions of `under_min_isr`
+  std::map<std::string, size_t> internal_replicas = {};  // each internal topic's lowest replica count
+  std::vector<LoneLeader> lone_leaders = {};             // at most 1,000
   // For each broker with an offline or out-of-sync replica, the most replicas that one of those partitions has.
   std::map<NodeId, size_t> widest = {};
   Tally awaiting_import = {};  // not included in `offline`
@@ -123,7 +124,8 @@ struct ClusterFacts {
   std::vector<BrokerFacts> brokers = {};
   bool lists_all_brokers = false;  // `brokers` is current and complete; Apache Kafka's controllers list none
   std::vector<DiskFacts> disks = {};
-  std::map<std::string, int64_t> topic_bytes = {};  // of all replicas on the brokers that responded
+  // Of all replicas on the brokers that responded; null without a survey. Each snapshot shares it with the survey.
+  std::shared_ptr<const absl::flat_hash_map<std::string, int64_t>> topic_bytes = {};
   PartitionFacts partitions = {};
   // Partitions whose leader has corrupt records in its log and is the only in-sync replica.
   std::vector<PartitionFacts::LoneLeader> damaged_leaders = {};

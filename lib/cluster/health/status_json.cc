@@ -151,6 +151,12 @@ Json PartitionsJson(const Snapshot& snapshot, const TopicInfo& topic) {
   return items;
 }
 
+Json BytesJson(const ClusterFacts& facts, absl::string_view topic) {
+  if (facts.topic_bytes == nullptr) return {};
+  const auto bytes = facts.topic_bytes->find(topic);
+  return bytes == facts.topic_bytes->end() ? Json() : Json(bytes->second);
+}
+
 Json TopicsJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened) {
   std::vector<TopicRow> rows;
   snapshot.image->ForEachTopic([&](const TopicInfo& topic) {
@@ -163,14 +169,13 @@ Json TopicsJson(const Snapshot& snapshot, absl::string_view filter, absl::string
   Json items = Json::array();
   for (size_t i = 0; i < std::min(rows.size(), kRowsMax); ++i) {
     const TopicRow& row = rows[i];
-    const auto bytes = snapshot.facts.topic_bytes.find(std::string(row.topic.name));
     items.push_back({{"name", Text(row.topic.name)},
                      {"partitions", row.topic.partition_count},
                      {"replicas", row.replicas},
                      {"counts", row.counts},
                      {"cells", row.cells},
                      {"opened", row.topic.name == opened ? PartitionsJson(snapshot, row.topic) : Json()},
-                     {"bytes", bytes == snapshot.facts.topic_bytes.end() ? Json() : Json(bytes->second)}});
+                     {"bytes", BytesJson(snapshot.facts, row.topic.name)}});
   }
   return {{"matching", rows.size()}, {"rows", std::move(items)}};
 }

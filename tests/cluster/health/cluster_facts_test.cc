@@ -132,8 +132,6 @@ TEST_CASE("A damaged sole replica is a problem whose remedy needs no other repli
   ClusterFacts facts;
   facts.partitions.Add("orders", 0, PartitionOn({1, 2}, {1, 2}), 1);
   facts.partitions.Add("sole", 0, PartitionOn({1}, {1}), 1);
-  CHECK(facts.partitions.unreplicated_topics.size() == 1);
-  CHECK(facts.partitions.unreplicated_topics.contains("sole"));
   facts.damaged_leaders.push_back({"sole", 0, NodeId(1), /*is_sole=*/true});
   REQUIRE(KindsOf(facts) == Kinds{"leader_lacks_records"});
   CHECK(FindProblems(facts)[0].remedy.find("delete-records") != std::string::npos);

@@ -66,6 +66,17 @@ void AddTopicFacts(const TopicDescription& topic, const MovesUnderWay& moving, i
   }
 }
 
+std::set<std::string> TopicsWithSoleReplica(const std::vector<TopicDescription>& topics) {
+  const auto is_sole = [](const PartitionDescription& partition) {
+    return partition.replicas.size() == 1 && partition.leader != kNoNode;
+  };
+  std::set<std::string> names;
+  for (const TopicDescription& topic : topics) {
+    if (std::ranges::any_of(topic.partitions, is_sole)) names.insert(topic.name);
+  }
+  return names;
+}
+
 // A new controller gives each registration a whole session, so the metadata can name an owner that is gone.
 absl::Status AddWaitingPartitions(client::ClusterClient& sender, const std::vector<TopicDescription>& topics,
                                   const std::set<std::string>& of_applications, http::PartitionFacts* facts) {
@@ -169,7 +180,9 @@ std::vector<HealthProblem> SurveyCluster(AdminClient& admin, HealthSeverity leas
   facts.lists_all_brokers = !cluster->stale && (is_quorate || !facts.brokers.empty());
   absl::Status answered = node::CheckAnswered("DescribeFeatures", features.status());
   if (topics.ok() && facts.leader.ok()) answered.Update(AddApplicationFacts(admin, *cluster, *topics, &facts));
-  answered.Update(node::SurveyBrokers(admin, &facts));
+  const std::set<std::string> unreplicated = topics.ok() ? TopicsWithSoleReplica(*topics) : std::set<std::string>();
+  const auto has_sole_replica = [&unreplicated](const std::string& topic) { return unreplicated.contains(topic); };
+  answered.Update(node::SurveyBrokers(admin, has_sole_replica, &facts));
   if (is_quorate || !facts.leader.ok()) answered.Update(node::SurveyControllers(admin, &facts));
   facts.now = SystemClock()->WallNow();
   std::vector<HealthProblem> problems = http::FindProblems(facts, least);

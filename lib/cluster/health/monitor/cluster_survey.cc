@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -51,20 +52,24 @@ absl::StatusOr<int64_t> SurveyConfigs(AdminClient& admin, NodeId broker, http::C
 }
 
 // Finds the damaged partitions that have a single replica. They may be far too many for PartitionFacts::lone_leaders.
-void SurveySoleReplicas(const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
+void SurveySoleReplicas(const std::vector<BrokerLogDirs>& brokers,
+                        absl::FunctionRef<bool(const std::string&)> has_sole_replica, http::ClusterFacts* facts) {
   const auto for_each_replica = [&](const auto& visit) {
     for (const BrokerLogDirs& broker : brokers) {
       for (const LogDirDescription& directory : broker.directories) {
         for (const ReplicaOnDisk& replica : directory.replicas) {
-          if (!replica.is_future && facts->partitions.unreplicated_topics.contains(replica.topic))
-            visit(broker.broker, replica);
+          if (!replica.is_future) visit(broker.broker, replica);
         }
       }
     }
   };
   std::map<TopicPartition, NodeId> damaged;
+  std::map<std::string, bool> is_unreplicated;  // `has_sole_replica` may scan the topic's partitions
   for_each_replica([&](NodeId broker, const ReplicaOnDisk& replica) {
-    if (replica.offset_lag > 0) damaged.try_emplace({replica.topic, replica.partition}, broker);
+    if (replica.offset_lag <= 0) return;
+    const auto [topic, is_new] = is_unreplicated.try_emplace(replica.topic);
+    if (is_new) topic->second = has_sole_replica(replica.topic);
+    if (topic->second) damaged.try_emplace({replica.topic, replica.partition}, broker);
   });
   if (damaged.empty()) return;
   // Some of the topic's partitions may have further replicas.
@@ -115,6 +120,16 @@ void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers
   }
 }
 
+void SumTopicBytes(const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
+  auto sums = std::make_shared<absl::flat_hash_map<std::string, int64_t>>();
+  for (const BrokerLogDirs& broker : brokers) {
+    for (const LogDirDescription& directory : broker.directories) {
+      for (const ReplicaOnDisk& replica : directory.replicas) (*sums)[replica.topic] += replica.bytes;
+    }
+  }
+  facts->topic_bytes = std::move(sums);
+}
+
 absl::Status SurveyDescribed(AdminClient& admin, const std::vector<BrokerLogDirs>& described,
                              http::ClusterFacts* facts) {
   absl::Status answered;
@@ -130,7 +145,6 @@ absl::Status SurveyDescribed(AdminClient& admin, const std::vector<BrokerLogDirs
     for (const LogDirDescription& directory : broker.directories) {
       facts->disks.push_back({broker.broker, directory.path, directory.status, directory.usable_bytes,
                               directory.total_bytes, reserve.value_or(0)});
-      for (const ReplicaOnDisk& replica : directory.replicas) facts->topic_bytes[replica.topic] += replica.bytes;
     }
   }
   return answered;
@@ -192,13 +206,15 @@ absl::Status SurveyListedBrokers(AdminClient& admin, http::ClusterFacts* facts) 
   return CheckAnswered("DescribeLogDirs", described.status());
 }
 
-absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
+absl::Status SurveyBrokers(AdminClient& admin, absl::FunctionRef<bool(const std::string& topic)> has_sole_replica,
+                           http::ClusterFacts* facts) {
   const absl::StatusOr<std::vector<BrokerLogDirs>> described = admin.DescribeLogDirs(std::nullopt);
   absl::Status answered = CheckAnswered("DescribeLogDirs", described.status());
   if (!described.ok()) return answered;  // A controller's port doesn't serve DescribeLogDirs.
   answered.Update(SurveyDescribed(admin, *described, facts));
   SurveyLeaders(admin, *described, facts);
-  SurveySoleReplicas(*described, facts);
+  SurveySoleReplicas(*described, has_sole_replica, facts);
+  SumTopicBytes(*described, facts);
   // Skip ListTransactions if a broker is unreachable. The request goes to every broker, and would block until it times
   // out.
   if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return answered;

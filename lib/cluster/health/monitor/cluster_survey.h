@@ -10,6 +10,7 @@
 #include <map>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "cluster/health/cluster_facts.h"
@@ -37,10 +38,12 @@ void AddConfigProblems(NodeId node, const std::map<std::string, std::string>& co
 // responded.
 //
 // The function also checks each partition whose leader is the only ISR member. It adds the partition to `facts` if the
-// leader has a damaged log or refuses to lead.
+// leader has a damaged log or refuses to lead. `has_sole_replica` says whether a partition of a topic has a leader and
+// no other replica.
 //
 // Returns an error if `facts` is incomplete because a request got no answer.
-absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
+absl::Status SurveyBrokers(AdminClient& admin, absl::FunctionRef<bool(const std::string& topic)> has_sole_replica,
+                           http::ClusterFacts* facts);
 // Likewise, but it asks only the unfenced brokers that `facts` lists, and only for their disks and problems.
 absl::Status SurveyListedBrokers(AdminClient& admin, http::ClusterFacts* facts);
 // Likewise adds the problems that the responding node and the dedicated controllers have found in themselves.

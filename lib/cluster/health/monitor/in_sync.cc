@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/problem_kinds.h"
 #include "cluster/health/cluster_facts.h"
+#include "cluster/health/topic_queries.h"
 #include "cluster/sharded_state/plane_health.h"
 #include "metadata/min_isr.h"
 
@@ -20,6 +21,7 @@ bool IsAwaited(const PartitionInfo& partition, NodeId replica) {
 
 // A partition without a leader doesn't count, because no follower can catch up with it.
 void CheckOwnReplicas(const MetadataImage& image, NodeId self, std::vector<HealthProblem>* problems) {
+  if (image.IsrCount(self) == image.ReplicaCount(self)) return;
   image.ForEachReplicaOf(self, [&](const PartitionId& id, const PartitionInfo& partition) {
     if (partition.leader == kNoNode || !IsAwaited(partition, self)) return true;
     problems->push_back(MakeProblem(
@@ -29,9 +31,10 @@ void CheckOwnReplicas(const MetadataImage& image, NodeId self, std::vector<Healt
   });
 }
 
+// LackOfSpare finds nothing in a partition that has a leader and all its replicas in sync.
 void CheckSpareReplicas(const MetadataImage& image, int32_t fallback_min_isr, std::vector<HealthProblem>* problems) {
   std::string lack;
-  image.ForEachTopic([&](const TopicInfo& topic) {
+  http::ForEachTopicOutOfSync(image, [&](const TopicInfo& topic) {
     const int32_t min_isr = http::MinIsrOf(image, topic.id, fallback_min_isr);
     const bool has_data = image.KindOf(topic.id) != TopicKind::kOwnership;
     image.ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {

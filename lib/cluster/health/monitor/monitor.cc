@@ -20,6 +20,7 @@
 #include "cluster/health/monitor/member_parts.h"
 #include "cluster/health/monitor/node_problems.h"
 #include "cluster/health/routes.h"
+#include "cluster/health/topic_queries.h"
 #include "config/dual_stack.h"
 #include "config/option_fields.h"
 #include "metadata/hosting.h"
@@ -257,16 +258,9 @@ http::ClusterFacts Monitor::OwnFacts(const QuorumDescription& quorum) const {
   return facts;
 }
 
-// Computing the facts takes a scan of every partition, so this function caches them until the metadata changes.
-http::PartitionFacts Monitor::PartitionsOf(const MetadataImage& image) {
-  {
-    const MutexLock lock(mutex_);
-    if (partitions_.has_value() && partitions_->first == image.digest()) return partitions_->second;
-  }
-  http::PartitionFacts facts = http::PartitionFacts::Of(image, sources_.health->file_min_isr());
-  const MutexLock lock(mutex_);
-  partitions_.emplace(image.digest(), facts);
-  return facts;
+http::PartitionFacts Monitor::PartitionsOf(const MetadataImage& image) const {
+  return partitions_.Get(image.digest(),
+                         [&] { return http::PartitionFacts::Of(image, sources_.health->file_min_isr()); });
 }
 
 http::Snapshot Monitor::TakeSnapshot(absl::Duration wait_max, GroupScope scope) {
@@ -362,7 +356,8 @@ void Monitor::Survey(const SurveyTarget& target, GroupScope scope) {
       facts.quorum = *std::move(quorum);
     facts.brokers = BrokersOf(*image);
     facts.partitions = PartitionsOf(*image);
-    if (!stopped_ && target.problem.empty()) SurveyBrokers(*admin_, &facts).IgnoreError();
+    const auto has_sole_replica = [&image](const std::string& topic) { return http::HasSoleReplica(*image, topic); };
+    if (!stopped_ && target.problem.empty()) SurveyBrokers(*admin_, has_sole_replica, &facts).IgnoreError();
     if (!stopped_ && facts.quorum.has_value()) SurveyControllers(*admin_, &facts).IgnoreError();
   }
   {

@@ -30,6 +30,7 @@
 #include "cluster/health/monitor/audience.h"
 #include "cluster/health/monitor/cluster_survey.h"
 #include "cluster/health/monitor/group_lag.h"
+#include "cluster/health/monitor/last_result.h"
 #include "cluster/health/monitor/node_health.h"
 #include "cluster/health/monitor/survey_target.h"
 #include "cluster/health/routes.h"
@@ -90,7 +91,7 @@ class Monitor {
   std::vector<HealthProblem> SurveyNow(absl::Duration patience);
   [[nodiscard]] AdminClientOptions SurveyOptions(const SurveyTarget& target, absl::Duration timeout) const;
   [[nodiscard]] http::ClusterFacts OwnFacts(const QuorumDescription& quorum) const;
-  http::PartitionFacts PartitionsOf(const MetadataImage& image);
+  [[nodiscard]] http::PartitionFacts PartitionsOf(const MetadataImage& image) const;
   [[nodiscard]] bool HasRecentSurvey() const QUORATE_REQUIRES(mutex_);
   void AddSurvey(absl::Duration wait_max, GroupScope scope, http::Snapshot* snapshot);
   void AwaitSurvey(absl::Duration wait_max, GroupScope scope, const SurveyTarget& target) QUORATE_REQUIRES(mutex_);
@@ -104,6 +105,7 @@ class Monitor {
   const NodeDependencies& dependencies_;
   const Sources sources_;
   std::atomic<bool> stopped_{false};  // set with the lock held
+  LastResult<MetadataDigest, http::PartitionFacts> partitions_;
 
   mutable Mutex mutex_;
   CondVar surveyed_;
@@ -122,7 +124,6 @@ class Monitor {
   std::optional<Instant> groups_at_ QUORATE_GUARDED_BY(mutex_);
   GroupScope groups_scope_ QUORATE_GUARDED_BY(mutex_) = GroupScope::kOwn;
   std::optional<Instant> page_at_ QUORATE_GUARDED_BY(mutex_);  // when a snapshot last needed all groups
-  std::optional<std::pair<MetadataDigest, http::PartitionFacts>> partitions_ QUORATE_GUARDED_BY(mutex_);
 
   // Used only on surveyor_.
   SurveyTarget target_;

@@ -13,6 +13,7 @@
 #include "cluster/auth/issuer_problems.h"
 #include "cluster/health/monitor/in_sync.h"
 #include "cluster/health/monitor/member_parts.h"
+#include "cluster/health/topic_queries.h"
 #include "config/keys.h"
 #include "config/option_fields.h"
 #include "metadata/min_isr.h"
@@ -49,7 +50,7 @@ std::vector<HealthProblem> HaltOfNode(const NodeStatus& status) {
   return {MakeProblem("halted", std::string(status.fault.message()))};
 }
 
-// Applies `rules` to metadata that are current. That scans all partitions, so the asker does it, and only once.
+// Applies `rules` to metadata that are current. That may scan all partitions, so the asker does it, and only once.
 RollResult AskForMetadata(requests::Requests& requests, Instant deadline,
                           std::function<std::vector<HealthProblem>(const MetadataImage&)> rules) {
   struct Answer {
@@ -93,13 +94,7 @@ bool NodeHealth::ServesWithoutControllers(const NodeStatus& status) const {
   if (plane_.has_replicas()) return true;
   const MemberParts* const member = dependencies_.member.get();
   if (member == nullptr || member->has_data_planes || status.broker != BrokerState::kRunning) return false;
-  const MetadataImagePtr image = sources_.node->image();
-  bool knows_groups = false;
-  image->ForEachTopic([&](const TopicInfo& topic) {
-    knows_groups = image->KindOf(topic.id) == TopicKind::kRaft;
-    return !knows_groups;
-  });
-  return knows_groups;
+  return http::HasRaftTopic(*sources_.node->image());
 }
 
 std::vector<HealthProblem> NodeHealth::ProblemsWithControllers(const NodeStatus& status) const {
@@ -166,8 +161,13 @@ RollResult NodeHealth::CallRoll(http::SyncScope scope, absl::Duration patience) 
   std::vector<RollResult> rolls;
   const bool runs = sources_.while_running([&](requests::Requests& requests) {
     const auto rules = [self = options_.id, scope, voters = sources_.node->DescribeQuorum().voters,
-                        min_isr = file_min_isr()](const MetadataImage& image) {
-      return FindMissingCopies(image, self, scope, voters, min_isr);
+                        min_isr = file_min_isr(), last = missing_copies_](const MetadataImage& image) {
+      std::vector<NodeId> ids;
+      ids.reserve(voters.size());
+      for (const ReplicaStatus& voter : voters) ids.push_back(voter.key.id);
+      return last->at(static_cast<size_t>(scope)).Get({image.digest(), std::move(ids)}, [&] {
+        return FindMissingCopies(image, self, scope, voters, min_isr);
+      });
     };
     rolls.push_back(AskForMetadata(requests, dependencies_.clock->Now() + patience, rules));
     if (scope == http::SyncScope::kNode) return;

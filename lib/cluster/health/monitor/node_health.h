@@ -6,9 +6,11 @@
 #ifndef QUORATE_CLUSTER_HEALTH_MONITOR_NODE_HEALTH_H_
 #define QUORATE_CLUSTER_HEALTH_MONITOR_NODE_HEALTH_H_
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -16,6 +18,7 @@
 #include "base/roll.h"
 #include "cluster/health/cluster_facts.h"
 #include "cluster/health/monitor/audience.h"
+#include "cluster/health/monitor/last_result.h"
 #include "cluster/health/monitor/single_copies.h"
 #include "cluster/health/routes.h"
 #include "cluster/requests/requests.h"
@@ -58,6 +61,9 @@ class NodeHealth {
   [[nodiscard]] int32_t file_min_isr() const;  // min.insync.replicas in the node's configuration, or unset
 
  private:
+  // The key is the metadata's digest, and the ids of the controllers' voters.
+  using MissingCopies = LastResult<std::pair<MetadataDigest, std::vector<NodeId>>, std::vector<HealthProblem>>;
+
   [[nodiscard]] std::vector<HealthProblem> ProblemsBesideServers() const;
   [[nodiscard]] std::vector<HealthProblem> ProblemsWithControllers(const NodeStatus& status) const;
   [[nodiscard]] bool ServesWithoutControllers(const NodeStatus& status) const;
@@ -69,6 +75,9 @@ class NodeHealth {
   const SingleCopies single_copies_{options_.default_replication_factor};
   const absl::Time started_at_ = dependencies_.clock->WallNow();
   std::atomic<bool> is_stopped_{false};
+  // By scope. A roll call's result shares it, because that may outlive the node.
+  const std::shared_ptr<const std::array<MissingCopies, 2>> missing_copies_ =
+      std::make_shared<std::array<MissingCopies, 2>>();
 };
 
 }  // namespace quorate::node

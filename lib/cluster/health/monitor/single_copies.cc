@@ -17,11 +17,10 @@ namespace {
 constexpr size_t kNamedTopicsMax = 10;
 
 // A partition that is getting further replicas has a problem of its own.
-size_t FewestCopies(const MetadataImage& image, const TopicId& topic) {
+size_t FewestCopies(const metadata::TopicsState& state, const metadata::TopicState& topic) {
   size_t fewest = SIZE_MAX;
-  image.state().topics().ForEachState(topic, [&](const metadata::PartitionState& partition) {
-    fewest = std::min<size_t>(fewest, partition.replica_count());
-  });
+  for (int32_t index = 0; index < topic.partition_count; ++index)
+    fewest = std::min(fewest, state.partitions[topic.SlotOf(index)].replica_count());
   return fewest;
 }
 
@@ -48,9 +47,7 @@ std::string TopicsThatHave(std::vector<absl::string_view> topics, absl::string_v
 std::vector<HealthProblem> SingleCopies::Problems(const MetadataImage& image) const {
   // At a lower level, no factor that an operator sets could end the notice.
   if (image.quorate_version() < kQuorateVersionSafeDefaults || image.broker_count() < 2) return {};
-  const MutexLock lock(mutex_);
-  if (!last_.has_value() || last_->first != image.digest()) last_.emplace(image.digest(), Find(image));
-  return last_->second;
+  return last_.Get(image.digest(), [&] { return Find(image); });
 }
 
 std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const {
@@ -60,14 +57,16 @@ std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const 
   size_t advised = 0;  // the factor for the first of those
   std::vector<absl::string_view> growing;
   std::vector<absl::string_view> half_grown;  // with two replicas, the last one acknowledges alone
-  image.ForEachTopic([&](const TopicInfo& topic) {
-    const metadata::FactorChoice choice = metadata::FactorChoiceOf(image, topic.id);
-    const TopicKind kind = image.KindOf(topic.id);
-    if (choice == metadata::FactorChoice::kOperator || kind == TopicKind::kOwnership ||
-        controller::IsInternal(topic.name)) {
+  const metadata::TopicsState& state = image.state().topics();
+  state.topic_by_name.ForEach([&](const metadata::SharedString& /*name*/, metadata::Slot slot) {
+    const size_t copies = FewestCopies(state, state.topics[slot]);
+    const metadata::FactorChoice choice = metadata::FactorChoiceOf(image, state.topics[slot].id);
+    // Most topics end here, before the costly look-ups. Only a topic whose factor the cluster has chosen grows.
+    if (choice == metadata::FactorChoice::kOperator || (copies > 1 && choice != metadata::FactorChoice::kCluster))
       return true;
-    }
-    const size_t copies = FewestCopies(image, topic.id);
+    const TopicInfo topic = state.InfoOf(slot);
+    const TopicKind kind = image.KindOf(topic.id);
+    if (kind == TopicKind::kOwnership || controller::IsInternal(topic.name)) return true;
     if (copies < controller::ReplicasWanted(config, image, topic)) {
       (copies == 1 ? growing : half_grown).push_back(topic.name);
       return true;

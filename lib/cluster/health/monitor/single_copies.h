@@ -8,11 +8,9 @@
 #define QUORATE_CLUSTER_HEALTH_MONITOR_SINGLE_COPIES_H_
 
 #include <cstdint>
-#include <optional>
-#include <utility>
 #include <vector>
 
-#include "base/mutex.h"
+#include "cluster/health/monitor/last_result.h"
 #include "quorate/health.h"
 #include "quorate/metadata.h"
 
@@ -30,8 +28,7 @@ class SingleCopies {
   [[nodiscard]] std::vector<HealthProblem> Find(const MetadataImage& image) const;
 
   const int32_t default_factor_;
-  mutable Mutex mutex_;
-  mutable std::optional<std::pair<MetadataDigest, std::vector<HealthProblem>>> last_ QUORATE_GUARDED_BY(mutex_);
+  LastResult<MetadataDigest, std::vector<HealthProblem>> last_;
 };
 
 }  // namespace quorate::node
