@@ -189,15 +189,13 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
     if (!disk.status.ok()) {
       problems->push_back(MakeProblem("disk_offline", absl::StrCat(name, " is offline: ", Cause(disk.status))));
     } else if (disk.space() == DiskFacts::Space::kFull) {
-      const char* const effect =
-          disk.free_bytes > disk.reserve_bytes ? " may be refusing records: " : " is refusing records: ";
       problems->push_back(
-          MakeProblem("disk_full", absl::StrCat(name, effect, ShownBytes(disk.free_bytes),
+          MakeProblem("disk_full", absl::StrCat(name, " is refusing records: ", ShownBytes(disk.free_bytes),
                                                 " are free, and its reserve is ", ShownBytes(disk.reserve_bytes))));
     } else if (disk.space() == DiskFacts::Space::kLow) {
       problems->push_back(MakeProblem(
           "disk_low", absl::StrCat(name, " has space for only ", ShownBytes(disk.free_bytes - disk.reserve_bytes),
-                                   " more before it refuses records")));
+                                   " more above its reserve, at which it refuses records")));
     }
   }
 }
@@ -477,11 +475,9 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
 
 DiskFacts::Space DiskFacts::space() const {
   if (free_bytes < 0) return Space::kEnough;
-  // A broker starts to refuse records when the free space falls to `reserve_bytes`. It keeps refusing them until the
-  // free space exceeds 9/8 of `reserve_bytes`. So the disk counts as full unless it has more free space than that.
-  if (free_bytes - reserve_bytes <= reserve_bytes / 8) return Space::kFull;
+  if (free_bytes <= reserve_bytes) return Space::kFull;
   const int64_t margin = total_bytes > 0 ? total_bytes / 100 * kLowDiskPercent : reserve_bytes;
-  return free_bytes - reserve_bytes < margin ? Space::kLow : Space::kEnough;
+  return MayRefuse() || free_bytes - reserve_bytes < margin ? Space::kLow : Space::kEnough;
 }
 
 bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica) {

@@ -85,6 +85,9 @@ struct BrokerFacts {
 struct DiskFacts {
   enum class Space : uint8_t { kEnough, kLow, kFull };
   [[nodiscard]] Space space() const;
+  // A broker that has reached its reserve refuses records until the free space exceeds 9/8 of it. Only that broker
+  // knows whether it does so, and reports it as records_refused.
+  [[nodiscard]] bool MayRefuse() const { return free_bytes >= 0 && free_bytes - reserve_bytes <= reserve_bytes / 8; }
 
   NodeId node = kNoNode;
   std::string path = {};

@@ -55,7 +55,7 @@ bool HasTopicThatMayGrow(const controller::ControllerConfig& config, const Metad
 int64_t RoomOn(const http::DiskFacts& disk) {
   if (!disk.status.ok()) return 0;
   if (disk.free_bytes < 0) return INT64_MAX;  // an application's file system needn't tell
-  if (disk.space() == http::DiskFacts::Space::kFull) return 0;
+  if (disk.MayRefuse()) return 0;
   const int64_t spared = std::clamp<int64_t>(disk.total_bytes / kSparedPartOfDisk, 0, kSparedBytesMax);
   return std::max<int64_t>(disk.free_bytes - disk.reserve_bytes - spared, 0);
 }

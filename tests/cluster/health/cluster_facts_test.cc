@@ -216,8 +216,8 @@ TEST_CASE("A user without rights sees an authorization error, not an outage", "[
 }
 
 // A broker refuses records when its free space falls to the reserve, here 100 bytes. The rules are:
-//   - disk_full: the free space is at most 9/8 of the reserve.
-//   - disk_low: the free space is less than the reserve plus 5 % of the disk.
+//   - disk_full: the free space is at most the reserve.
+//   - disk_low: the free space is less than the reserve plus 5 % of the disk, or at most 9/8 of the reserve.
 // If the disk's size is unknown (-1), the limit for disk_low is twice the reserve.
 TEST_CASE("A disk is reported first as low and then as full while its free space shrinks", "[http]") {
   const auto kinds = [](int64_t free, int64_t total) {
@@ -227,9 +227,10 @@ TEST_CASE("A disk is reported first as low and then as full while its free space
   };
   CHECK(kinds(600, 10'000).empty());
   CHECK(kinds(599, 10'000) == Kinds{"disk_low"});
-  CHECK(kinds(113, 10'000) == Kinds{"disk_low"});
-  CHECK(kinds(112, 10'000) == Kinds{"disk_full"});
+  CHECK(kinds(101, 10'000) == Kinds{"disk_low"});
   CHECK(kinds(100, 10'000) == Kinds{"disk_full"});
+  CHECK(kinds(113, 200).empty());
+  CHECK(kinds(112, 200) == Kinds{"disk_low"});
   CHECK(kinds(199, -1) == Kinds{"disk_low"});
   CHECK(kinds(-1, -1).empty());
 }
