@@ -345,6 +345,16 @@ void CheckFailingPartitions(const PartitionFacts::Tally& failing, Problems* prob
                    failing.missing.begin()->value(), ", and remove the cause. The nodes keep trying by themselves")));
 }
 
+// Whether `report` says only that a voter is down, which CheckVoters reports too. The remedy names the voter, and a
+// node that knows more, such as why its connection is refused, gives another one.
+bool RepeatsSilentVoter(const QuorumDescription& quorum, const NodeProblem& report) {
+  return report.problem.kind == "voter_lost" && std::ranges::any_of(quorum.voters, [&](const ReplicaStatus& voter) {
+           if (!IsSilent(quorum, voter)) return false;
+           return report.problem.remedy == RemedyForLostController(voter.key, quorum.voters.size()) ||
+                  (report.node == voter.key.id && report.problem.message == kControllerDoesNotAnswer);
+         });
+}
+
 // A node states the severity itself, because its release may know more kinds than this one.
 Problems ProblemsOfNodes(const ClusterFacts& facts) {
   struct Entry {
@@ -353,6 +363,7 @@ Problems ProblemsOfNodes(const ClusterFacts& facts) {
   };
   std::vector<Entry> entries;
   for (NodeProblem report : facts.node_problems) {
+    if (facts.quorum.has_value() && RepeatsSilentVoter(*facts.quorum, report)) continue;
     const auto is_reporter = [&report](const ReplicaStatus& voter) { return voter.key.id == report.node; };
     if (facts.quorum.has_value() && std::ranges::none_of(facts.quorum->voters, is_reporter))
       report.problem = OfObserver(report.problem);

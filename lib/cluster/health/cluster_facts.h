@@ -117,6 +117,9 @@ struct NodeProblem {
   HealthProblem problem = {};
 };
 
+// The message of the problem that stands in for the list of a dedicated controller.
+inline constexpr char kControllerDoesNotAnswer[] = "the controller doesn't answer, so its problems are unknown";
+
 // A transaction that stays open longer than this counts as a problem.
 inline constexpr absl::Duration kLongTransaction = absl::Minutes(5);
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/metrics.h"
 #include "base/metrics_builder.h"
+#include "base/problem_kinds.h"
 #include "cluster/health/routes.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -170,6 +171,24 @@ TEST_CASE("A voter's last fetch time is compared with the leader's clock, not th
   // even though its last fetch was only 300 ms ago.
   quorum.voters[1] = replica(2, 2, now - absl::Milliseconds(300));
   CHECK(KindsOf(facts) == Kinds{"voter_lost"});
+}
+
+TEST_CASE("A voter that is down is reported once, unless a node knows more about it", "[http]") {
+  const auto replica = [](int id) { return ReplicaStatus{{NodeId(id), DirectoryId()}, Offset(0), {}, {}, {}}; };
+  ClusterFacts facts;
+  QuorumDescription& quorum = facts.quorum.emplace();
+  quorum.voters = {replica(1), replica(2), replica(3)};
+  const std::string remedy = RemedyForLostController(quorum.voters[2].key, quorum.voters.size());
+  facts.node_problems = {{NodeId(1), MakeProblem("voter_lost", "node 1 has no connection to voter 3", remedy)}};
+  CHECK(KindsOf(facts) == Kinds{"voter_lost"});  // the leader hasn't missed it yet
+
+  quorum.voters[2].last_fetch = absl::InfinitePast();
+  facts.node_problems.push_back({NodeId(3), MakeProblem("voter_lost", kControllerDoesNotAnswer)});
+  REQUIRE(KindsOf(facts) == Kinds{"voter_lost"});
+  CHECK(absl::StartsWith(FindProblems(facts)[0].message, "voter 3 doesn't fetch"));
+
+  facts.node_problems.push_back({NodeId(2), MakeProblem("voter_lost", "it is refused", "Correct the certificate")});
+  CHECK(KindsOf(facts) == Kinds{"voter_lost", "voter_lost"});
 }
 
 TEST_CASE("A controller that doesn't vote is a notice, which only a caller that asks for notices gets", "[http]") {

@@ -145,6 +145,8 @@ def lost_node(nodes: Nodes) -> None:
     health = start(nodes)
     nodes.create_topic("orders", 1)
     nodes.stop(3)
+    health.await_problem("voter_lost", "doesn't fetch")
+    wait_until("the voter is named once", lambda: health.report().count("voter_lost: ") == 1, PATIENCE_S)
     for kind in ("broker_fenced", "voter_lost"):
         line = health.await_problem(kind, "only to shrink")
         require(line.index("start a new node") < line.index("quorate "), f"the cluster shrinks first: {line}")

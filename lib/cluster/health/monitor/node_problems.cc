@@ -127,8 +127,7 @@ void AskControllers(const Node* node, const NodeOptions* options, RpcClient* cli
             const MutexLock lock(answers->mutex);
             if (answer.ok()) answers->text += *answer;
             if (voter != kNoNode && !CheckAnswered("", answer.status()).ok())
-              answers->text += EncodeNodeProblems(
-                  voter, {MakeProblem("voter_lost", "the controller doesn't answer, so its problems are unknown")});
+              answers->text += EncodeNodeProblems(voter, {MakeProblem("voter_lost", http::kControllerDoesNotAnswer)});
             if (++answers->count < asked) return;
             text = std::move(answers->text);
           }
