@@ -1,5 +1,5 @@
-// quorate health: lists a cluster's problems with their remedies, and exits with 0 only if there are none. Notices
-// never change the exit code.
+// quorate health: lists a cluster's problems with their remedies, and exits with 0 only if there are none. The only
+// notice that can change the exit code is that of a growing topic, with --wait.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
@@ -47,13 +47,27 @@ bool HasAtLeast(const std::vector<HealthProblem>& problems, HealthSeverity sever
   return !problems.empty() && problems.front().severity >= severity;
 }
 
+// A growing topic gets its second copy by itself, and whoever waits may go on to stop the node that has the first.
+bool AwaitsGrowth(const HealthProblem& problem, const HealthArgs& args) {
+  return args.wait_seconds > 0 && args.fail_on <= HealthSeverity::kWarning && problem.kind == "single_copy" &&
+         absl::StrContains(problem.message, "only one copy so far");
+}
+
+// The first problem that fails the check, or null.
+const HealthProblem* FindFailure(const std::vector<HealthProblem>& problems, const HealthArgs& args) {
+  const auto found = std::ranges::find_if(problems, [&args](const HealthProblem& problem) {
+    return problem.severity >= args.fail_on || AwaitsGrowth(problem, args);
+  });
+  return found == problems.end() ? nullptr : &*found;
+}
+
 bool IsOutOfReach(const std::vector<HealthProblem>& problems) {
   return !problems.empty() && (problems.front().kind == "unreachable" || problems.front().kind == "no_quorum");
 }
 
 void PrintHealth(const std::vector<HealthProblem>& problems, const HealthArgs& args, const CLI::App& program,
                  const Context& context) {
-  const bool is_healthy = !HasAtLeast(problems, HealthSeverity::kWarning);
+  const bool is_healthy = !HasAtLeast(problems, HealthSeverity::kWarning) && FindFailure(problems, args) == nullptr;
   if (args.format == OutputFormat::kJson) {
     Json document{{"healthy", is_healthy}, {"problems", Json::array()}, {"notices", Json::array()}};
     for (const HealthProblem& problem : problems) {
@@ -129,10 +143,11 @@ std::vector<HealthProblem> AwaitHealth(const HealthArgs& args, const Context& co
   const Instant deadline = context.clock->Now() + absl::Seconds(args.wait_seconds);
   std::vector<HealthProblem> problems = check();
   std::string awaited;
-  const auto fails = [&] { return HasAtLeast(problems, args.fail_on); };
+  const auto fails = [&] { return FindFailure(problems, args) != nullptr; };
   while (fails() && context.clock->Now() < deadline) {
-    if (std::exchange(awaited, problems.front().kind) != problems.front().kind) {
-      *context.err << "waiting: " << Sentence(problems.front().message) << '\n';
+    const HealthProblem& failure = *FindFailure(problems, args);
+    if (std::exchange(awaited, failure.kind) != failure.kind) {
+      *context.err << "waiting: " << Sentence(failure.message) << '\n';
     }
     absl::SleepFor(kHealthInterval);
     problems = check();
@@ -179,7 +194,7 @@ int RunHealth(const HealthArgs& args, const CLI::App& program, const Context& co
     problems = AwaitHealth(args, context, [&] { return CheckMembers(args.urls, client->timeout, https); });
   }
   PrintHealth(problems, args, program, context);
-  return HasAtLeast(problems, args.fail_on) ? kExitFailure : kExitOk;
+  return FindFailure(problems, args) != nullptr ? kExitFailure : kExitOk;
 }
 
 }  // namespace
@@ -188,7 +203,8 @@ void AddHealthCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand("health", "List a cluster's problems, each with its remedy");
   command->footer(
       "A QuorumMember or a QuorumHost reports only its own problems, so name all of them in --url. For a URL with\n"
-      "HTTPS, --command-config gives the TLS settings.");
+      "HTTPS, --command-config gives the TLS settings.\n\n"
+      "With --wait, a growing topic that still has only one copy fails the check like a warning.");
   auto args = std::make_shared<HealthArgs>();
   AddConnectionOptions(command, &args->connection);
   args->connection.timeout_ms = kHealthTimeoutMs;

@@ -122,7 +122,31 @@ def lose_the_leaders_disk(nodes: Nodes) -> None:
     require(read.stdout.split() == RECORDS, f"records are lost: {read.stdout}{read.stderr}")
 
 
+def wait_for_the_second_copy(nodes: Nodes) -> None:
+    nodes.format(1, 2)
+    nodes.start(1)
+    wait_until("the topic is created", lambda: attempt(
+        nodes, "topics", "--create", "--topic", "orders", "--config", "leader.replication.throttled.replicas=*",
+        "--config", "follower.replication.throttled.replicas=*").returncode == 0)
+    require(produce(nodes, ["x" * 100_000] * 50), "a single broker refuses acks=all")
+    rates = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
+    alter = ("--alter", "--entity-type", "brokers", "--entity-default")
+    nodes.tool("configs", *alter, "--add-config", ",".join(f"{rate}=1" for rate in rates))
+    nodes.start(2)
+    wait_until("the copy has begun", lambda: "adding" in attempt(nodes, "reassign-partitions", "--list").stdout)
+    wait_until("nothing but notices remain", lambda: attempt(nodes, "health").returncode == 0)
+    result = attempt(nodes, "health", "--wait", 1)
+    require(result.returncode == 1 and "healthy" not in result.stdout and "only one copy so far" in result.stderr,
+            f"health doesn't wait for the second copy: {result.stdout}{result.stderr}")
+    nodes.tool("health", "--wait", 60, "--fail-on", "error")
+    nodes.tool("configs", *alter, "--delete-config", ",".join(rates))
+    health_text(nodes)
+    require(in_sync(nodes, "orders") == [{1, 2}], "health has passed before the second copy")
+
+
 def main() -> None:
+    with three_nodes(sys.argv[1], {}, OneController) as nodes:
+        wait_for_the_second_copy(nodes)
     with three_nodes(sys.argv[1], {"offsets.topic.num.partitions": 1}, OneController) as nodes:
         begin_with_an_old_topic(nodes)
         grow(nodes)

@@ -16,12 +16,23 @@ namespace {
 
 constexpr size_t kNamedTopicsMax = 10;
 
-// A partition that is getting further replicas has a problem of its own.
+// Replicas that are still being copied count too.
 size_t FewestCopies(const metadata::TopicsState& state, const metadata::TopicState& topic) {
   size_t fewest = SIZE_MAX;
   for (int32_t index = 0; index < topic.partition_count; ++index)
     fewest = std::min(fewest, state.partitions[topic.SlotOf(index)].replica_count());
   return fewest;
+}
+
+// Whether a partition has only one copy, because none of its new replicas has caught up.
+bool AwaitsSecondCopy(const metadata::TopicsState& state, const TopicId& topic) {
+  bool awaits = false;
+  state.ForEachState(topic, [&awaits](const metadata::PartitionState& packed) {
+    if (awaits || !packed.is_reassigning()) return;
+    const PartitionInfo partition = packed.Unpack();
+    awaits = partition.isr.size() < 2 && partition.replicas.size() == partition.adding_replicas.size() + 1;
+  });
+  return awaits;
 }
 
 // One for each broker that can have a replica, up to three.
@@ -67,8 +78,10 @@ std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const 
     const TopicInfo topic = state.InfoOf(slot);
     const TopicKind kind = image.KindOf(topic.id);
     if (kind == TopicKind::kOwnership || controller::IsInternal(topic.name)) return true;
-    if (copies < controller::ReplicasWanted(config, image, topic)) {
-      (copies == 1 ? growing : half_grown).push_back(topic.name);
+    const size_t wanted = controller::ReplicasWanted(config, image, topic);
+    const bool has_one = copies == 1 || AwaitsSecondCopy(state, topic.id);
+    if (wanted > (has_one ? 1 : copies)) {
+      (has_one ? growing : half_grown).push_back(topic.name);
       return true;
     }
     if (copies > 1) return true;
@@ -84,6 +97,7 @@ std::vector<HealthProblem> SingleCopies::Find(const MetadataImage& image) const 
     const HealthProblem problem = MakeProblem("single_copy", TopicsThatHave(staying, "only one copy"));
     problems.push_back(WithArgument(WithArgument(problem, "FACTOR", absl::StrCat(advised)), "TOPIC", staying.front()));
   }
+  // `quorate health --wait` knows this notice by its last words.
   if (!growing.empty())
     problems.push_back(MakeProblem("single_copy/growing", TopicsThatHave(growing, "only one copy so far")));
   if (!half_grown.empty())
