@@ -31,17 +31,24 @@ add_executable(budgets_host groups/budgets_host.cc)
 target_link_libraries(budgets_host PRIVATE quorate::multiraft quorate_build_flags)
 
 # quorate_register_host has the server too, but would add gRPC to a host's memory and start.
-foreach(host quorate_host quorate_service_host)
-  add_executable(${host} quorate_host.cc ../host/connection.cc ../host/server.cc)
+add_executable(quorate_host quorate_host.cc)
+add_executable(quorate_service_host quorate_host.cc)
+add_executable(guide_host guide_host.cc)
+add_executable(floor_host floor_host.cc)
+foreach(host quorate_host quorate_service_host guide_host floor_host)
+  target_sources(${host} PRIVATE ../host/connection.cc ../host/server.cc)
   target_include_directories(${host} PRIVATE ${PROJECT_SOURCE_DIR}/lib)
-  target_link_libraries(${host} PRIVATE quorate_register_client quorate::quorum quorate::tcp absl::flat_hash_map
-                        Threads::Threads quorate_flags quorate_build_flags)
+  target_link_libraries(${host} PRIVATE quorate_register_client absl::flat_hash_map Threads::Threads quorate_flags
+                        quorate_build_flags)
+  add_dependencies(compare ${host})
 endforeach()
+target_link_libraries(quorate_host PRIVATE quorate::quorum quorate::tcp)
 target_compile_definitions(quorate_service_host PRIVATE QUORATE_HOST_HAS_SERVICE)
 target_link_libraries(quorate_service_host PRIVATE quorate::member)
+target_link_libraries(guide_host PRIVATE quorate::member)
 
 # What run.sh builds.
-add_custom_target(compare_all DEPENDS commit compare quorate_host quorate_service_host register_host report)
+add_custom_target(compare_all DEPENDS commit compare register_host report)
 
 pkg_check_modules(LIBRAFT IMPORTED_TARGET raft)
 pkg_check_modules(LIBUV IMPORTED_TARGET libuv)
@@ -73,10 +80,11 @@ elseif(QUORATE_NURAFT)
   message(WARNING "${QUORATE_NURAFT}/build/libnuraft.a is missing: bench/compare is built without its NuRaft host")
 endif()
 
-# quorate's own columns only: CI has no peers.
+# The project's own columns only: CI has no peers.
 if(QUORATE_BUILD_TESTS)
-  add_test(NAME bench_compare COMMAND compare --quick --only quorate,quorate_each,quorate_stream --rounds 1 --seconds 0.2
-    --kills 1 --transfers 1 --entries 2000 --out ${CMAKE_CURRENT_BINARY_DIR}/quick)
+  add_test(NAME bench_compare COMMAND compare --quick --only floor,quorate,quorate_each,quorate_ids,quorate_stream
+    --require-all --rounds 1 --seconds 0.2 --kills 1 --transfers 1 --entries 2000
+    --out ${CMAKE_CURRENT_BINARY_DIR}/quick)
   add_test(NAME bench_groups COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups/compare_groups.py
     "quorate='$<TARGET_FILE:groups_host>'" --groups 100 --seconds 0.2 --idle 0)
   add_test(NAME bench_budgets COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups/budgets.py

@@ -17,7 +17,6 @@ namespace {
 constexpr absl::Duration kSilenceMax = absl::Seconds(10);
 // Before what was refused is asked again: etcd refuses while it is too far behind, and asking at once only adds to it.
 constexpr absl::Duration kAgain = absl::Milliseconds(1);
-constexpr int kFillers = 256;
 
 std::string Key(uint64_t n) { return absl::StrCat("key-", n); }
 
@@ -120,11 +119,13 @@ void CommitResult::Merge(const CommitResult& other) {
   disk_bytes += other.disk_bytes;
 }
 
-absl::Status MakeKeys(PutClient& client) { return Fill(client, kKeys, kKeys, 100); }
+absl::Status MakeKeys(PutClient& client, int callers) {
+  return Fill(client, std::max(kKeys, callers), kKeys, 100, std::max(kFillers, callers));
+}
 
-absl::Status Fill(PutClient& client, int64_t entries, int64_t keys, size_t bytes) {
+absl::Status Fill(PutClient& client, int64_t entries, int64_t keys, size_t bytes, int callers) {
   int64_t n = 0;
-  Loop loop(client, kFillers, bytes, [&](Write* next) {
+  Loop loop(client, callers, bytes, [&](Write* next) {
     if (n == entries) return false;
     *next = {Key(static_cast<uint64_t>(n % keys)), n < keys};
     ++n;

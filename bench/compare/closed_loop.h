@@ -13,6 +13,7 @@
 namespace quorate::compare {
 
 constexpr int kKeys = 1000;  // that a commit cell draws from, at most
+constexpr int kFillers = 256;
 
 struct CommitCell {
   int callers = 1;
@@ -38,12 +39,13 @@ struct CommitResult {
   [[nodiscard]] double disk_bytes_per_commit() const { return PerCommit(static_cast<double>(disk_bytes)); }
 };
 
-// Makes sure that the keys of the cells are there.
-absl::Status MakeKeys(PutClient& client);
+// Makes sure that the keys of the cells are there, and that each of `callers` has had a write acknowledged. A server
+// that opens a session for each caller has then done so before the clock runs.
+absl::Status MakeKeys(PutClient& client, int callers);
 absl::StatusOr<CommitResult> RunClosedLoop(System& system, PutClient& client, const CommitCell& cell,
                                            absl::Duration warm_up, absl::Duration duration);
-// Writes `entries` values of `bytes` over `keys` keys, with 256 callers.
-absl::Status Fill(PutClient& client, int64_t entries, int64_t keys, size_t bytes);
+// Writes `entries` values of `bytes` over `keys` keys, and waits for all of them.
+absl::Status Fill(PutClient& client, int64_t entries, int64_t keys, size_t bytes, int callers = kFillers);
 
 }  // namespace quorate::compare
 

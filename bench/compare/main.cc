@@ -38,6 +38,7 @@ struct Flags {
   std::vector<std::string> quorate_variants;
   std::vector<int> callers;
   bool quick = false;
+  bool commits_only = false;
   bool require_all = false;
   Plan overrides{0, 0, 0, -1, -1, -1, -1, -1, -1, {}};
 };
@@ -94,6 +95,7 @@ absl::StatusOr<std::vector<Contender>> Select(const Flags& flags) {
     all.push_back(QuorateContender(flags.programs, settings));
     all.back().commits_only = true;
   }
+  for (Contender& contender : all) contender.commits_only |= flags.commits_only;
   return all;
 }
 
@@ -183,10 +185,11 @@ int Main(int argc, char** argv) {
       "The same failovers, transfers, commits and starts on etcd, ZooKeeper, C raft, NuRaft and quorate, in turn.");
   parser
       .Add("--only", &flags.only,
-           "of etcd, zookeeper, craft, nuraft, quorate, quorate_each, quorate_grpc_peers, quorate_unary, "
-           "quorate_stream, quorate_streams; with commas")
+           "of floor, etcd, zookeeper, craft, nuraft, quorate, quorate_each, quorate_ids, quorate_grpc_peers, "
+           "quorate_unary, quorate_stream, quorate_streams; with commas")
       .WithCommas();
   parser.Add("--quick", &flags.quick, "few trials, in under ten minutes");
+  parser.Add("--commits-only", &flags.commits_only, "no failovers, transfers, memory or starts");
   parser.Add("--out", &flags.out, "write compare.json, compare.md and SVGs into this folder")
       .Check(bench::PrepareOutFolder);
   parser.Add("--directory", &flags.directory, "where the nodes' data goes");

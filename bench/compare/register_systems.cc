@@ -203,7 +203,7 @@ Contender QuorateHostContender(const std::string& path, const std::string& setti
   Contender quorate;
   quorate.name = quorate.title = "quorate";
   std::vector<std::string> program = {FirstExisting({path})};
-  if (program.front().empty()) quorate.missing = "its host isn't built: the target quorate_host makes " + path;
+  if (program.front().empty()) quorate.missing = "its host isn't built: the target compare_all makes " + path;
   AddSettings(settings, &quorate, &program);
   quorate.tuned = "election timeout 100 ms, silence 100 to 150 ms (default 300, and 150 to 600)";
   quorate.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
@@ -259,11 +259,31 @@ Contender QuorateContender(const std::string& programs, const std::string& setti
 }
 
 Contender QuorateEachContender(const std::string& programs) {
-  Contender each = QuorateContender(programs, "writes-per-call=1");
+  Contender each = QuorateHostContender(programs + "/bench/compare/guide_host", "");
   each.name = "quorate_each";
-  each.title = "quorate, a Write for each request";
-  each.commits_only = true;
+  each.title = "quorate, the guide's program";
   return each;
+}
+
+Contender QuorateIdsContender(const std::string& programs) {
+  Contender ids = QuorateHostContender(programs + "/bench/compare/guide_host", "ids");
+  ids.name = "quorate_ids";
+  ids.title = "quorate, the guide's program with ids";
+  ids.commits_only = true;
+  return ids;
+}
+
+Contender FloorContender(const std::string& programs) {
+  Contender floor;
+  floor.name = floor.title = "floor";
+  floor.commits_only = true;
+  const std::string program = FirstExisting({programs + "/bench/compare/floor_host"});
+  if (program.empty()) floor.missing = "its host isn't built: cmake --build " + programs + " --target floor_host";
+  floor.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
+    return std::make_unique<LibrarySystem>(std::vector{program}, Timeouts(), std::move(folder), std::move(ports),
+                                           tuning);
+  };
+  return floor;
 }
 
 Contender BaselineContender(const std::string& program) {

@@ -1,5 +1,6 @@
 #include "compare/report_table.h"
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 
@@ -96,9 +97,10 @@ class Tabulator {
     table_.columns = {"work"};
     for (const Contender& contender : contenders_) table_.columns.push_back(contender.title);
     table_.columns.push_back("quorate in process");
-    FailoverRows();
+    const bool commits_only = std::ranges::all_of(contenders_, &Contender::commits_only);
+    if (!commits_only) FailoverRows();
     CommitRows();
-    MemoryAndStartRows();
+    if (!commits_only) MemoryAndStartRows();
     results_.tables.push_back(std::move(table_));
   }
 

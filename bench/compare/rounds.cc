@@ -108,7 +108,7 @@ class Round {
     const absl::StatusOr<int> leader = system_->WaitUntilWhole(kWholeMax);
     if (!leader.ok()) return leader.status();
     const std::unique_ptr<PutClient> client = system_->Connect({*leader}, std::min(cell.callers, plan_.connections));
-    if (absl::Status s = MakeKeys(*client); !s.ok()) return s;
+    if (absl::Status s = MakeKeys(*client, cell.callers); !s.ok()) return s;
     const absl::Duration length = std::min(absl::Seconds(plan_.seconds), cell.length_max);
     return RunClosedLoop(*system_, *client, cell, length / 4, length);
   }

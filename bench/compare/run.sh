@@ -4,7 +4,9 @@
 #
 #   bench/compare/run.sh --install            installs the peers from Debian first; then the full run (an hour)
 #   bench/compare/run.sh --quick              the same table from fewer trials, in under ten minutes
-#   bench/compare/run.sh --only quorate,etcd  only these: quorate, quorate_each, etcd, zookeeper, craft, nuraft
+#   bench/compare/run.sh --only quorate,etcd  only these: quorate, quorate_each (the guide's program), quorate_ids (the
+#                                             same with ids), floor (no Raft), etcd, zookeeper, craft, nuraft
+#   bench/compare/run.sh --commits-only       no failovers, transfers, memory or starts
 #   bench/compare/run.sh --nuraft FOLDER      NuRaft's source folder, in which you have built build/libnuraft.a
 #   bench/compare/run.sh --out results        writes index.html, compare.md, compare.json, SVGs there (default: build/compare)
 #
@@ -27,7 +29,7 @@ arguments=()
 while (($# > 0)); do
   case $1 in
     -h | --help)
-      sed -n '2,15s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
+      sed -n '2,17s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
       exit 0
       ;;
     --install)

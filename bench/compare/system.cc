@@ -140,12 +140,14 @@ std::string FirstExisting(const std::vector<std::string>& paths) {
 }
 
 std::vector<Contender> AllContenders(const std::string& programs) {
-  return {EtcdContender(),
+  return {FloorContender(programs),
+          EtcdContender(),
           ZooKeeperContender(),
           CRaftContender(programs),
           NuRaftContender(programs),
           QuorateContender(programs),
           QuorateEachContender(programs),
+          QuorateIdsContender(programs),
           QuorateGrpcPeersContender(programs),
           QuorateUnaryContender(programs),
           QuorateStreamContender(programs, Clients::kOne),

@@ -110,9 +110,13 @@ Contender CRaftContender(const std::string& programs);
 Contender NuRaftContender(const std::string& programs, const std::string& settings = "");
 // Its host makes one Write of the requests of a turn of its loop. `settings` are as for NuRaft.
 Contender QuorateContender(const std::string& programs, const std::string& settings = "");
-// The same host, with a Write for each request.
+// The program of the manual's guide: a QuorumMember with default options, and a Write for each request.
 Contender QuorateEachContender(const std::string& programs);
-// Another build of that host.
+// The same program, with a session for each caller and an id for each write.
+Contender QuorateIdsContender(const std::string& programs);
+// No Raft: it only sends and syncs.
+Contender FloorContender(const std::string& programs);
+// Another build of QuorateContender's host.
 Contender BaselineContender(const std::string& program);
 // bench/host, with gRPC instead of TCP between its members.
 Contender QuorateGrpcPeersContender(const std::string& programs);

@@ -33,6 +33,7 @@ class Reply {
  public:
   Reply(ConnectionPtr connection, uint64_t id) : connection_(std::move(connection)), id_(id) {}
   void Answer(absl::string_view outcome) const;
+  [[nodiscard]] uint64_t id() const { return id_; }  // the request's, which the client chose
 
  private:
   ConnectionPtr connection_;
