@@ -5,10 +5,10 @@ if(NOT benchmark_FOUND)
   return()
 endif()
 add_executable(micro allocations.cc codec_works.cc commit_works.cc core_trio.cc core_works.cc image_works.cc
-               log_works.cc main.cc)
+               instance_trio.cc key_works.cc log_works.cc main.cc monitoring_works.cc)
 set_source_files_properties(allocations.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # it replaces operator new
 target_include_directories(micro PRIVATE ${PROJECT_SOURCE_DIR}/lib ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(micro PRIVATE quorate_bench_support quorate::testing quorate::grpc quorate::metadata
+target_link_libraries(micro PRIVATE quorate_bench_support quorate::testing quorate::grpc quorate::metadata quorate::node
                       benchmark::benchmark quorate_flags quorate_build_flags)
 if(QUORATE_BUILD_TESTS)
   add_test(NAME bench_micro COMMAND micro --quick --out ${CMAKE_CURRENT_BINARY_DIR}/quick)

@@ -13,53 +13,13 @@
 #include "quorate/storage_adapters.h"
 #include "quorate/testing/manual_executor.h"
 #include "quorate/transport_adapters.h"
+#include "wake_counters.h"
 #include "work.h"
 
 namespace quorate::bench {
 namespace {
 
 constexpr absl::Duration kCommitTime = absl::Microseconds(400);
-
-// Counts the wake-ups of the thread that it stands for: one for each timer, and one for each task that finds it idle.
-class WakeCounter final : public Executor {
- public:
-  // With `is_network`, each task is a message, which wakes the thread that reads it.
-  WakeCounter(std::unique_ptr<Executor> thread, int64_t* count, bool is_network = false)
-      : count_(count), is_network_(is_network), thread_(std::move(thread)) {}
-
-  void Post(Task task) override {
-    inner_->Post(std::move(task));
-    if (is_awake_) return;
-    ++*count_;
-    is_awake_ = !is_network_;
-    if (is_awake_) inner_->Post([this] { is_awake_ = false; });
-  }
-  TimerId PostAt(Instant when, Task task) override {
-    ++*count_;
-    return inner_->PostAt(when, std::move(task));
-  }
-  bool Cancel(TimerId id) override { return inner_->Cancel(id); }
-
- private:
-  int64_t* const count_;
-  const bool is_network_;
-  bool is_awake_ = false;
-  const std::unique_ptr<Executor> thread_;
-  Executor* const inner_ = thread_.get();  // the last tasks still post while `thread_` is destroyed
-};
-
-class WakeCounters final : public ExecutorFactory {
- public:
-  explicit WakeCounters(testing::ManualExecutor* executor) : threads_(executor) {}
-  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
-    return std::make_unique<WakeCounter>(threads_.MakeSerial(name), &count_, /*is_network=*/name == "network");
-  }
-  [[nodiscard]] int64_t count() const { return count_; }
-
- private:
-  testing::ManualExecutorFactory threads_;
-  int64_t count_ = 0;
-};
 
 class Counter final : public StateMachine {
  public:
@@ -75,7 +35,7 @@ class Counter final : public StateMachine {
 
 class CommitWork final : public Work {
  public:
-  enum class Call { kPropose, kWrite };
+  enum class Call { kPropose, kWrite, kWriteWithId };
 
   static absl::StatusOr<std::unique_ptr<Work>> Make(Call call, int64_t together) {
     std::unique_ptr<CommitWork> work(new CommitWork(call, together));
@@ -86,6 +46,9 @@ class CommitWork final : public Work {
     work->executor_.RunFor(absl::Seconds(1));
     work->leader_ = work->Leader();
     if (work->leader_ == nullptr) return absl::InternalError("the leader was lost though nothing was wrong");
+    if (call == Call::kWriteWithId) {
+      if (absl::Status opened = work->OpenSessions(); !opened.ok()) return opened;
+    }
     if (call == Call::kWrite) {
       if (absl::Status opened = work->Run(together); !opened.ok()) return opened;  // the session
     }
@@ -109,7 +72,12 @@ class CommitWork final : public Work {
           ++answered;
           if (!proposed.ok()) failure = proposed.status();
         };
-        if (call_ == Call::kWrite) {
+        if (call_ == Call::kWriteWithId) {
+          ProposalId& id = ids_[static_cast<size_t>(i)];
+          id.settled_below = ++id.sequence;
+          proposal.id = id;
+        }
+        if (call_ != Call::kPropose) {
           leader_->node->Write(std::move(proposal), count);
         } else {
           leader_->node->Propose(std::move(proposal), count);
@@ -175,6 +143,19 @@ class CommitWork final : public Work {
     return absl::OkStatus();
   }
 
+  // One for each caller.
+  absl::Status OpenSessions() {
+    while (std::ssize(ids_) < together_) {
+      std::optional<absl::StatusOr<SessionId>> opened;
+      leader_->node->OpenSession(absl::Seconds(5), [&](absl::StatusOr<SessionId> id) { opened = std::move(id); });
+      if (!executor_.RunUntilTrue([&] { return opened.has_value(); }, absl::Seconds(10)))
+        return absl::InternalError("OpenSession outlasted its timeout");
+      if (!opened->ok()) return opened->status();
+      ids_.push_back({.session = **opened});
+    }
+    return absl::OkStatus();
+  }
+
   Member* Leader() {
     for (Member& member : members_) {
       if (member.machine.leads) return &member;
@@ -199,6 +180,7 @@ class CommitWork final : public Work {
   std::unique_ptr<InProcessNetwork> network_ = InProcessNetwork::Create(network_thread_.get(), &clock_);
   std::vector<Member> members_;
   Member* leader_ = nullptr;
+  std::vector<ProposalId> ids_;  // of each caller's last write
 };
 
 }  // namespace
@@ -212,6 +194,8 @@ void AddCommitWorks(std::vector<WorkSpec>& works) {
                    [](const std::string&) { return CommitWork::Make(CommitWork::Call::kWrite, 1); }});
   works.push_back({"write_64", "the same, for one of 64 callers", 64 * 50, 64,
                    [](const std::string&) { return CommitWork::Make(CommitWork::Call::kWrite, 64); }});
+  works.push_back({"write_id_64", "the same with an id, and a session for each caller", 64 * 50, 64,
+                   [](const std::string&) { return CommitWork::Make(CommitWork::Call::kWriteWithId, 64); }});
 }
 
 std::vector<WorkSpec> AllWorks() {
@@ -221,6 +205,8 @@ std::vector<WorkSpec> AllWorks() {
   AddCodecWorks(works);
   AddLogWorks(works);
   AddImageWorks(works);
+  AddKeyWorks(works);
+  AddMonitoringWorks(works);
   return works;
 }
 

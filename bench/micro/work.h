@@ -45,6 +45,8 @@ void AddCodecWorks(std::vector<WorkSpec>& works);
 void AddLogWorks(std::vector<WorkSpec>& works);
 void AddImageWorks(std::vector<WorkSpec>& works);
 void AddCommitWorks(std::vector<WorkSpec>& works);
+void AddKeyWorks(std::vector<WorkSpec>& works);
+void AddMonitoringWorks(std::vector<WorkSpec>& works);
 
 // A work without state of its own to take down: `operation` is called as absl::Status(). A template, so that nothing
 // but the operation is measured.
