@@ -75,6 +75,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
     });
   }
   void Send(std::vector<BufferSlice> slices) override;
+  void SendSoon(std::vector<BufferSlice> slices) override;
   void SetFrameBytesMax(size_t bytes) override { frame_bytes_max_ = bytes; }
   void Resume() override {
     PostUnlessClosed([self = Self()] { self->Continue(Stop::kReceiver); });
@@ -204,7 +205,8 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   OutputQueue output_ QUORATE_GUARDED_BY(mutex_);
   ResponseBudget::Charge charge_;  // only the I/O thread sets or reads charge_.budget()
   bool waits_writable_ QUORATE_GUARDED_BY(mutex_) = false;
-  bool closing_ QUORATE_GUARDED_BY(mutex_) = false;  // no more frames are delivered or accepted for sending
+  bool is_gathering_ QUORATE_GUARDED_BY(mutex_) = false;  // the output waits for SendSoon's task, not for the peer
+  bool closing_ QUORATE_GUARDED_BY(mutex_) = false;       // no more frames are delivered or accepted for sending
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   std::optional<absl::Status> close_when_sent_ QUORATE_GUARDED_BY(mutex_);
 };
@@ -218,6 +220,16 @@ void StreamImpl::Send(std::vector<BufferSlice> slices) {
   output_.Add(std::move(slices));
   if (idle) return WriteLocked();
   charge_.Set(output_.memory_bytes());
+}
+
+void StreamImpl::SendSoon(std::vector<BufferSlice> slices) {
+  const MutexLock lock(mutex_);
+  if (closed_ || closing_) return;
+  output_.Add(std::move(slices));
+  charge_.Set(output_.memory_bytes());
+  if (std::exchange(waits_writable_, true)) return;
+  is_gathering_ = true;
+  PostLocked([self = Self()] { self->OnWritable(); });
 }
 
 void StreamImpl::WriteLocked() {
@@ -254,7 +266,7 @@ void StreamImpl::WaitWritable() {
 void StreamImpl::OnWritable() {
   {
     const MutexLock lock(mutex_);
-    waits_writable_ = false;
+    waits_writable_ = is_gathering_ = false;
     if (closed_ || closing_) return;
     WriteLocked();
     if (output_.bytes() > 0) return;
@@ -550,7 +562,7 @@ void StreamImpl::StopReading(Stop why) {
 bool StreamImpl::OutputBlocksInput() {
   if (!options_.waits_for_output) return false;
   const MutexLock lock(mutex_);
-  if (output_.bytes() == 0 && !closing_) return false;
+  if ((output_.bytes() == 0 || is_gathering_) && !closing_) return false;
   StopReading(Stop::kOutput);
   return true;
 }

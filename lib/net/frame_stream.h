@@ -89,6 +89,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Sends `slices`, which must hold whole frames with their length prefixes. Frames leave in the order of the Send
   // calls. Send does nothing once the connection is closed.
   virtual void Send(std::vector<BufferSlice> slices) = 0;
+  // Like Send, but leaves the writing to a task of the I/O thread, so that a burst of frames shares a system call.
+  virtual void SendSoon(std::vector<BufferSlice> slices) = 0;
   // Replaces `frame_bytes_max`, for example after a login. Any thread may call this method. The new limit is certain to
   // apply to the very next frame only if the call comes from OnFrame, or while delivery is paused.
   virtual void SetFrameBytesMax(size_t bytes) = 0;

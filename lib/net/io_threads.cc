@@ -15,6 +15,8 @@ namespace {
 
 constexpr absl::Duration kAlarmMax = absl::Hours(1);
 
+thread_local asio::io_context* own_context = nullptr;
+
 }  // namespace
 
 // ---- Timers --------------------------------------------------------------------------------------------------
@@ -58,8 +60,11 @@ absl::StatusOr<std::unique_ptr<IoThread>> IoThread::Start(absl::string_view name
   } catch (const std::system_error& error) {
     return absl::ResourceExhaustedError(absl::StrCat("can't start the thread ", name, ": ", error.what()));
   }
-  absl::StatusOr<std::unique_ptr<Executor>> thread =
-      TryStartLoop(executors, name, [impl = impl.get()] { impl->context.run(); });
+  absl::StatusOr<std::unique_ptr<Executor>> thread = TryStartLoop(executors, name, [impl = impl.get()] {
+    own_context = &impl->context;
+    impl->context.run();
+    own_context = nullptr;
+  });
   if (!thread.ok()) return thread.status();
   impl->thread = *std::move(thread);
   return std::unique_ptr<IoThread>(new IoThread(std::move(impl)));
@@ -82,6 +87,11 @@ IoThread::~IoThread() {
 
 void IoThread::Post(Task task) {
   asio::post(impl_->context, [task = std::move(task)]() mutable { std::move(task)(); });
+}
+
+void IoThread::AfterInput(Task task) {
+  if (own_context == nullptr) return std::move(task)();
+  asio::post(*own_context, [task = std::move(task)]() mutable { std::move(task)(); });
 }
 
 Executor::TimerId IoThread::PostAt(Instant when, Task task) {

@@ -34,6 +34,9 @@ class IoThread final : public Executor {
   TimerId PostAt(Instant when, Task task) override;
   bool Cancel(TimerId id) override;
 
+  // Runs `task` after the frames that the calling I/O thread has read so far, or at once on any other thread.
+  static void AfterInput(Task task);
+
   [[nodiscard]] Impl* impl() { return impl_.get(); }
 
  private:

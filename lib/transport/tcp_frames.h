@@ -107,6 +107,9 @@ WireFrame EncodeRefusal(const absl::Status& why);
 // Large batches and payloads are shared, not copied.
 WireFrame EncodePeerFrame(PeerFrame frame);
 WireFrame EncodeStreamMessage(std::string message);
+// A connection with so many open calls is busy, and its requests and responses gather before they are written.
+inline constexpr size_t kCallsOfBusyConnection = 8;
+
 WireFrame EncodeRequest(uint64_t id, absl::Duration timeout, absl::string_view method, std::string payload);
 WireFrame EncodeResponse(uint64_t id, absl::StatusOr<std::string> result);
 

@@ -127,7 +127,9 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
   void Send(uint64_t id, Request* request) {
     const absl::Duration left = request->deadline - net::MonotonicNow();
-    connection_->stream().Send(EncodeRequest(id, left, request->method, std::move(request->payload)));
+    WireFrame frame = EncodeRequest(id, left, request->method, std::move(request->payload));
+    net::FrameStream& stream = connection_->stream();
+    calls_.size() >= kCallsOfBusyConnection ? stream.SendSoon(std::move(frame)) : stream.Send(std::move(frame));
   }
   std::optional<Request> Take(uint64_t id) {
     auto node = calls_.extract(id);

@@ -547,10 +547,12 @@ void TcpServedCalls::Begin(const Caller& caller, const RequestBody& request, net
 void TcpServedCalls::Complete(const net::FrameStream* stream, uint64_t serial, absl::StatusOr<std::string> result) {
   // Destroy `call` after unlocking. It holds a share of the memory budget, and freeing that share may resume reads.
   Entries::node_type call;
+  bool is_busy = false;
   {
     const MutexLock lock(mutex_);
     const auto entries = calls_.find(stream);
     if (entries == calls_.end()) return;
+    is_busy = entries->second.size() >= kCallsOfBusyConnection;
     call = entries->second.extract(serial);
     if (call.empty()) return;
     if (entries->second.empty()) calls_.erase(entries);
@@ -568,7 +570,8 @@ void TcpServedCalls::Complete(const net::FrameStream* stream, uint64_t serial, a
                        absl::StrCat("the response was dropped, because more than ", kUnsentResponseBytesMax,
                                     " bytes of earlier responses wait to be sent on this connection"));
   }
-  entry.stream->Send(EncodeResponse(entry.id, std::move(result)));
+  WireFrame frame = EncodeResponse(entry.id, std::move(result));
+  is_busy ? entry.stream->SendSoon(std::move(frame)) : entry.stream->Send(std::move(frame));
   const MutexLock lock(mutex_);
   if (--responding_ == 0 && calls_.empty()) idle_.NotifyAll();
 }

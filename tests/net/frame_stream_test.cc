@@ -101,6 +101,21 @@ struct End {
   int other = -1;
 };
 
+TEST_CASE("Frames that gather keep their order, and leave before the stream closes", "[net]") {
+  const auto threads = *IoThreads::Start(1);
+  End end(threads->Next(), {.waits_for_output = true});
+  const std::string large(1u << 20, 'x');
+  end.stream->SendSoon({InMemory("a")});
+  end.stream->Send({InMemory("b")});
+  end.stream->SendSoon({InMemory(large)});
+  end.Write(Framed("request"));
+  CHECK(end.Read(2 + large.size()) == "ab" + large);
+  CHECK(end.Gets(1));
+  end.stream->SendSoon({InMemory("c")});
+  end.stream->CloseWhenSent(absl::OkStatus());
+  CHECK(end.Read(1) == "c");
+}
+
 TEST_CASE("Frames go both ways", "[net]") {
   const auto threads = *IoThreads::Start(1);
   End end(threads->Next(), {}, Framed("first") + std::string("\0\0", 2));
