@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "absl/time/clock.h"
+#include "base/retry.h"
 #include "cluster/client/errors.h"
 #include "cluster/sharded_state/admin/desk_calls.h"
 #include "quorate/system.h"
@@ -18,11 +19,11 @@ absl::StatusOr<ReplicaComparison> ComparePartition(AdminClient& admin, const Raf
   request.position = absl::ToInt64Milliseconds(timeout);
   // The comparison ends first, so that the caller learns which replica is silent.
   const Instant deadline = SystemClock()->Now() + (std::min(timeout, absl::Hours(1)) + absl::Seconds(5));
-  while (SystemClock()->Now() < deadline) {
+  for (int polls = 0; SystemClock()->Now() < deadline; ++polls) {
     const auto response = raft_topics::CallDesk(admin, leader->key.id, request);
     if (!response.ok()) return response.status();
     if (!response->complete) {
-      absl::SleepFor(absl::Milliseconds(20));
+      absl::SleepFor(ExponentialBackoff(absl::Milliseconds(1), absl::Milliseconds(20), polls));
       continue;
     }
     ByteReader in(response->data);
