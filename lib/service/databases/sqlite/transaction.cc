@@ -223,7 +223,10 @@ absl::Status SharedTransaction::Commit(absl::string_view note) {
   hashes_.clear();
   is_repeatable_ = true;
   absl::Status status = Begin();
-  if (status.ok()) status = runner_->RunOwn("REPLACE INTO quorate_note VALUES (1, ?)", {SqlValue::Blob(note)});
+  // An update of equal size writes only the pages that differ. REPLACE would write a long queue of messages again.
+  constexpr char kStoreNote[] =
+      "INSERT INTO quorate_note VALUES (1, ?) ON CONFLICT (id) DO UPDATE SET note = excluded.note";
+  if (status.ok()) status = runner_->RunOwn(kStoreNote, {SqlValue::Blob(note)});
   return status.ok() ? files_->Commit([this] { return runner_->RunOwn("COMMIT"); }) : status;
 }
 
