@@ -557,6 +557,9 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   KafkaDefaults defaults = {{"client.id", "console-consumer"},
                             {"isolation.level", "read_committed"},
                             {"auto.offset.reset", args.from_beginning ? "earliest" : "latest"}};
+  // librdkafka fetches nothing for a second once its queue is full, and its default of 100,000 small records is printed
+  // in a tenth of that. Its limit of 64 MiB of values still holds.
+  defaults.emplace_back("queued.min.messages", "1000000");
   if (!selection.group.empty()) {
     defaults.emplace_back("group.id", selection.group);
     defaults.emplace_back("enable.auto.offset.store", "false");  // RecordSource::StoreOffsets stores the offsets
