@@ -5,7 +5,7 @@ quorate_room(base
   COLD_SOURCES cluster_identity.cc election_state.cc endpoint_text.cc java_regex.cc log_levels.cc metrics_builder.cc problem_list.cc prometheus_text.cc
                problem_kinds.cc recent_problems.cc roll.cc session_id.cc
   DEPENDS absl::status absl::statusor absl::strings absl::time absl::span absl::any_invocable absl::function_ref
-          absl::flat_hash_map absl::btree absl::hash absl::inlined_vector absl::str_format)
+          absl::flat_hash_map absl::node_hash_map absl::btree absl::hash absl::inlined_vector absl::str_format)
 target_include_directories(quorate_base SYSTEM PRIVATE ${QUORATE_UTFCPP_HEADERS})
 if(QUORATE_ISAL)
   target_link_libraries(quorate_base PRIVATE PkgConfig::ISAL)

@@ -21,6 +21,18 @@ bool Strand::BeginIfIdle() {
   return !std::exchange(running_, true);
 }
 
+// The strand counts as handed over meanwhile, so that RunAndWait can take it over, also from within `submit`.
+void Strand::RunTogether(absl::FunctionRef<void()> submit) {
+  bool holds = false;
+  {
+    std::lock_guard<std::mutex> lock(mutex_);
+    holds = !std::exchange(running_, true);
+    parked_ |= holds;
+  }
+  submit();
+  if (holds) Resume();
+}
+
 void Strand::RunTurn(absl::FunctionRef<void()> task) {
   if (on_turn_) on_turn_(true);
   task();

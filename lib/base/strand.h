@@ -62,6 +62,9 @@ class Strand {
     }
   }
 
+  // The tasks that `submit` passes to this strand share a round.
+  void RunTogether(absl::FunctionRef<void()> submit);
+
   // A task says that it has left nothing to flush. That counts only if Enter runs it as a round of its own.
   void SkipFlush() { skips_flush_ = true; }
 

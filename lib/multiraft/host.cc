@@ -378,6 +378,8 @@ HostDescription Host::Describe() {
 bool Host::OnEnvelope(const Envelope& envelope, absl::string_view contents) {
   std::shared_ptr<GroupPort> port = ports_.Find(envelope.sender.cluster_id);
   if (port != nullptr && port->generation() != envelope.generation) port = nullptr;
+  if (envelope.kind >= EnvelopeKind::kSessionCheck && envelope.kind <= EnvelopeKind::kSessionClosed)
+    return OnSessionCheck(envelope, contents, port.get());
   if (envelope.kind == EnvelopeKind::kInvitation) OnInvitation(envelope, port);
   if ((envelope.kind == EnvelopeKind::kApplied || envelope.kind == EnvelopeKind::kSeatCheck) && port != nullptr) {
     if (const std::optional<ReplicaNote> note = UnpackReplicaNote(contents))
@@ -397,6 +399,21 @@ bool Host::OnEnvelope(const Envelope& envelope, absl::string_view contents) {
   const auto* push = std::get_if<FetchResponse>(&message->body);
   if (push != nullptr && !push->batches.empty() && log_.backlog() > options_.memory_bytes) return false;
   port != nullptr ? port->Receive(envelope, *std::move(message)) : AnswerForAbsent(envelope, *message);
+  return true;
+}
+
+bool Host::OnSessionCheck(const Envelope& envelope, absl::string_view contents, GroupPort* port) {
+  const std::optional<raft::SessionCheck> check = UnpackSessionCheck(envelope, contents);
+  if (!check.has_value()) return false;
+  if (envelope.kind == EnvelopeKind::kSessionCheck) {
+    const bool is_open = port != nullptr && port->HasSession(*check);
+    const Envelope answer{is_open ? EnvelopeKind::kSessionOpen : EnvelopeKind::kSessionClosed,
+                          envelope.generation,
+                          {envelope.sender.cluster_id, {options_.id}}};
+    links_.Send(check->peer, PackSessionCheck(answer, *check));
+  } else if (port != nullptr) {
+    port->OnSessionChecked(*check, envelope.kind == EnvelopeKind::kSessionOpen);
+  }
   return true;
 }
 

@@ -91,6 +91,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   }
   [[nodiscard]] bool IsFull() const override;
 
+  bool OnSessionCheck(const Envelope& envelope, absl::string_view contents, GroupPort* port);
   void OnInvitation(const Envelope& envelope, const std::shared_ptr<GroupPort>& port);
   void OnReplicaNote(const Envelope& envelope, const ReplicaNote& note, GroupPort& port);
   void AnswerForAbsent(const Envelope& envelope, const Message& message);

@@ -23,7 +23,7 @@ quorate_room(quorum
     state/snapshots/incoming_checkpoint.cc state/snapshots/snapshot_receiver.cc
     writes/admission.cc writes/calls.cc writes/coming_voters.cc writes/early_calls.cc writes/group_validator.cc
     writes/leader_calls.cc writes/pending_reads.cc writes/record_timer.cc writes/voter_clocks.cc writes/write_inbox.cc writes/write_path.cc
-    writes/trials.cc writes/write_session.cc writes/writes.cc
+    writes/numbered_writes.cc writes/proposal_size.cc writes/propose_codec.cc writes/trials.cc writes/write_session.cc writes/writes.cc
   COLD_SOURCES
     admin/comparison/routine_comparisons.cc
     admin/membership/own_endpoints.cc admin/membership/roll_call.cc

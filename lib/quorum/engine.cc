@@ -20,6 +20,7 @@
 #include "quorum/admin/recovery/new_quorum.h"
 #include "quorum/admin/versions/voter_programs.h"
 #include "quorum/context/engine_context.h"
+#include "quorum/context/inline_executor.h"
 #include "quorum/flow/shared_window.h"
 #include "quorum/guarded.h"
 #include "quorum/log/directory_watch.h"
@@ -319,9 +320,13 @@ void Engine::LetWritesWait() {
 }
 
 void Engine::ReadBarrier(absl::Duration timeout, ReadDone done) {
-  context_.strand.Run([this, timeout, done = std::move(done)]() mutable {
-    if (!takes_member_calls_ || !early_.MustWait()) return calls_.ReadBarrier(timeout, std::move(done));
-    early_.HoldAndRepeat(timeout, std::move(done), std::bind_front(&Calls::ReadBarrier, &calls_));
+  context_.strand.Enter([this, timeout, done = std::move(done)]() mutable {
+    if (takes_member_calls_ && early_.MustWait())
+      return early_.HoldAndRepeat(timeout, std::move(done), std::bind_front(&Calls::ReadBarrier, &calls_));
+    calls_.ReadBarrier(timeout, std::move(done));
+    // The end of the probe under way, or the timer, brings the flush that this read needs.
+    if (calls_.reads().has_probe() && timer_armed_for_ <= calls_.reads().NextDeadline() && !HaltIfBroken())
+      context_.strand.SkipFlush();
   });
 }
 
@@ -382,6 +387,13 @@ bool Engine::OfferLeadership(NodeId to) {
 void Engine::AnnounceTo(const ReplicaKey& replica) {
   context_.strand.Run([this, replica] {
     if (context_.runs()) context_.core->AnnounceTo(replica);
+  });
+}
+
+void Engine::SessionChecked(const raft::SessionCheck& check, bool is_open) {
+  const InlineScope scope(context_.applies_inline);
+  context_.strand.Enter([this, check, is_open] {
+    if (context_.runs()) context_.core->SessionChecked(Now(), check, is_open);
   });
 }
 
@@ -590,6 +602,7 @@ raft::Effects Engine::TakeEffects() {
   raft::Effects effects = context_.core->TakeEffects();
   // Nothing leaves that a broken core says: once halted, it wants nothing.
   if (HaltIfBroken()) effects = context_.core->TakeEffects();
+  if (context_.tenancy.sharing().links) context_.tenancy.Publish(context_.core->TakeSessionNews());
   if (context_.dependencies.observer != nullptr) context_.dependencies.observer->OnStep(*context_.core, effects);
   return effects;
 }
@@ -650,7 +663,7 @@ void Engine::UpdateLeadership() {
   if (now.leader != kNoNode && std::exchange(counted_epoch_, now.epoch) != now.epoch) {
     context_.Measure([](QuorumMetrics& each) { each.leader_changes.Add(); });
   }
-  if (now.leader != kNoNode) calls_.reads().RetryNow();
+  if (now.leader != kNoNode) calls_.reads().NoteNewLeader();
   leadership_ = now;
   context_.sink->LeadershipChanged(leadership_);
 }

@@ -86,6 +86,8 @@ class Engine final {
   // ---- Calls [any]. Callbacks run on the strand unless the sink completes them elsewhere. ---------------
   void RunOnStrand(Task task) { context_.strand.Run(std::move(task)); }
   void RunOnStrandAndWait(absl::AnyInvocable<void()> task) { context_.strand.RunAndWait(std::move(task)); }
+  // The calls that `make_calls` makes share a flush, and so a batch and a read round.
+  void CallTogether(absl::FunctionRef<void()> make_calls) { context_.strand.RunTogether(make_calls); }
   // Beyond the limits of open proposals, `done` runs at once, on the caller's thread.
   void Propose(Proposal proposal, ProposalDone done);
   // The write ends at the taker of EnableMemberCalls.
@@ -152,6 +154,7 @@ class Engine final {
   bool OfferLeadership(NodeId to);
   // As Core::AnnounceTo.
   void AnnounceTo(const ReplicaKey& replica);
+  void SessionChecked(const raft::SessionCheck& check, bool is_open);
   // As CommitSink::RevokeViews.
   void RevokeViews(const absl::Status& cause) {
     context_.RunUnlessStopped([this, cause] { context_.sink->RevokeViews(cause); });

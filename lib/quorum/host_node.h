@@ -59,6 +59,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
 
   absl::Status Start() override;
   void Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override;
+  void CallTogether(absl::FunctionRef<void()> make_calls) { engine_->CallTogether(make_calls); }
   void ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) override;
   void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override;
   void RunBesideApply(DeferredAnswer work, absl::Duration timeout, DeferredDone done) override {

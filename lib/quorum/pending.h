@@ -33,6 +33,13 @@ using ProposalDone = absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&>;
 // Calls end in portions of this size, so that the engine can handle other events in between.
 inline constexpr size_t kEndsPerTurn = 256;
 
+// Of a proposal whose records each have an id of their own (writes/numbered_writes.h).
+struct NumberedRecords {
+  std::vector<ProposalId> ids;
+  // By index, the responses for the records that the session table has skipped. Set before the proposal succeeds.
+  std::vector<std::pair<uint32_t, absl::StatusOr<Proposed>>> skipped;
+};
+
 struct ProposalWaiter {
   std::vector<std::string> records;  // emptied when they were appended
   // A session's records, with their prefixes. `records` then has only the buffer in which they lie.
@@ -47,9 +54,10 @@ struct ProposalWaiter {
   Epoch epoch;
   bool in_session = false;  // its records have their prefixes (session_table.h)
   bool opens_session = false;
-  bool skips_queue = false;  // it is the quorum's own, or a timer's
-  bool is_hasty = false;     // its timeout is within the longest hold
-  ProposalId id;             // if it is in a session
+  bool skips_queue = false;                   // it is the quorum's own, or a timer's
+  bool is_hasty = false;                      // its timeout is within the longest hold
+  ProposalId id;                              // if it is in a session
+  std::shared_ptr<NumberedRecords> numbered;  // `id` is then the first record's
   bool frees_space = false;
   bool is_tried = false;  // see PendingProposals::tried
   int32_t host_version = 0;

@@ -19,6 +19,7 @@
 #include "quorum/engine.h"
 #include "quorum/host_node.h"
 #include "quorum/state/refusals.h"
+#include "quorum/writes/call_together.h"
 #include "quorum/writes/known_leader.h"
 
 namespace quorate {
@@ -219,6 +220,7 @@ class Handle final : public Recognizable<Handle, QuorumNode> {
   void ProposeKeepingMarks(Proposal proposal, ProposalDone done) const {
     node_->Propose(std::move(proposal), std::move(done));
   }
+  void CallTogether(absl::FunctionRef<void()> make_calls) const { node_->CallTogether(make_calls); }
   void ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) override {
     node_->ReadBarrier(timeout, std::move(done));
   }
@@ -324,6 +326,11 @@ void ProposeKeepingMarks(QuorumNode& node, Proposal proposal, ProposalDone done)
   const Handle* const own = Handle::Recognize(&node);
   if (own == nullptr) return node.Propose(std::move(proposal), std::move(done));
   own->ProposeKeepingMarks(std::move(proposal), std::move(done));
+}
+
+void CallTogether(QuorumNode& node, absl::FunctionRef<void()> make_calls) {
+  const Handle* const own = Handle::Recognize(&node);
+  own == nullptr ? make_calls() : own->CallTogether(make_calls);
 }
 
 bool BackupAwaitsComparison(const QuorumNode& node) {

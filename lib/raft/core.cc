@@ -143,6 +143,10 @@ class CoreImpl final : public EngineCore {
     return protocol_.snapshots.budget().Book(now, bytes_max);
   }
   bool asleep() const override { return protocol_.sleeping.asleep(); }
+  SessionNews TakeSessionNews() override { return protocol_.reads.TakeSessionNews(); }
+  void SessionChecked(Instant now, const SessionCheck& check, bool is_open) override {
+    if (Begin(now)) protocol_.reads.SessionChecked(check, is_open);
+  }
   size_t TrimTail(Offset end) override { return state_.log.TrimTail(end); }
 
  private:

@@ -41,6 +41,8 @@ struct EngineConfig : CoreConfig {
   std::function<size_t(NodeId)> push_room = {};
   // Likewise. Whether PeerConnected will come before this peer can be reached again. Null: that is never known.
   std::function<bool(NodeId)> is_host_down = {};
+  // Likewise. The driver asks and answers each SessionCheck.
+  bool checks_sessions = false;
   // No other process has ever had the identity `self`, so an empty log has lost nothing.
   bool has_one_life = false;
   // The observers keep data of their own, and serve them without a leader. So an empty voter gives them time to call
@@ -93,6 +95,22 @@ struct LeaderVitals {
   bool is_sole_voter = false;
   bool has_transfer = false;
   bool has_voter_change = false;
+};
+
+// A leader's question whether a follower still has its fetch session. The follower's host answers it, and a yes counts
+// as the follower's echo of the read round (M-177; docs/internals/shared-reads.md).
+struct SessionCheck {
+  NodeId peer = kNoNode;
+  IncarnationId process = {};  // of the follower
+  uint64_t session = 0;
+  uint64_t round = 0;
+};
+
+// What a driver of monitored links needs to ask and answer those questions.
+struct SessionNews {
+  uint64_t fetch_session = 0;          // of this follower; 0: none
+  uint64_t oldest_round = UINT64_MAX;  // this leader awaits no confirmation of an earlier one
+  std::vector<SessionCheck> checks = {};
 };
 
 // When a piece of a snapshot may be sent, and how large it may be.
@@ -169,6 +187,10 @@ class EngineCore : public Core {
   virtual void AnnounceTo(const ReplicaKey& replica) = 0;
   // Whether it sleeps (EngineConfig::links_are_monitored). Any event wakes it; call Tick before another TakeEffects.
   virtual bool asleep() const = 0;
+  // With EngineConfig::checks_sessions, call it after each TakeEffects. From then on, and before it performs those
+  // effects, the driver must deny every session but the one that it returns.
+  virtual SessionNews TakeSessionNews() = 0;
+  virtual void SessionChecked(Instant now, const SessionCheck& check, bool is_open) = 0;
   // A hint from a driver of many cores: an event is about to come, and this core has probably left the CPU's caches.
   virtual void Prefetch() const = 0;
   // Batches from `from` on that are still in memory, at most `bytes_max` (but at least one). Empty: read the log.

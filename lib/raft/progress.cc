@@ -31,6 +31,7 @@ void Progress::Enter(const Message& message, const FetchRequest& request, uint64
   if (another_life || session_ != request.session) {
     hears_ = false;
     begin_id = 0;
+    checked_round = 0;
   }
   doubted_ = false;
   directory_ = message.from.directory;

@@ -119,6 +119,8 @@ class Progress {
   // ---- Notes of the leader, without rules of their own. --------------------------------------------
   Offset told_high_watermark = kNoOffset;
   uint64_t told_read_round = 0;
+  uint64_t checked_round = 0;         // the last round that went to its host instead (SessionCheck); 0: may be lost
+  uint64_t confirmed_round = 0;       // the last one that its host has confirmed
   bool owes_answer = false;           // the replica asked for a sign of life
   uint64_t pending_read = 0;          // the one outstanding ReadLog, 0: none
   bool begin_acknowledged = false;    // it knows that we lead

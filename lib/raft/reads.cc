@@ -10,6 +10,12 @@
 #include "quorate/limits.h"
 
 namespace quorate::raft {
+namespace {
+
+// Hosts of release 1.1 ignore the question.
+constexpr int16_t kSessionChecksLevel = 7;
+
+}  // namespace
 
 bool ReadQueue::Add(PendingRead read) {
   if (size_ >= limits::kPendingReadsMax) return false;
@@ -22,6 +28,10 @@ void ReadQueue::Cancel(uint64_t id) {
   const auto is_it = [id](const PendingRead& read) { return !read.asker.has_value() && read.id == id; };
   size_ -= std::erase_if(waiting_, is_it);
   for (ReadRound& round : rounds_) size_ -= std::erase_if(round.reads, is_it);
+}
+
+bool ReadQueue::has_waiting_follower() const {
+  return std::ranges::any_of(waiting_, [](const PendingRead& read) { return read.asker.has_value(); });
 }
 
 const ReadRound* ReadQueue::Find(uint64_t id) const {
@@ -88,14 +98,55 @@ void Reads::StartLeaderRound(Leader& role) {
     return;
   }
   if (!queue_.wants_round()) return;
+  const bool serves_follower = queue_.has_waiting_follower();
   queue_.BeginRound(++role.read_round, state_.high_watermark);
   role.push_needed = true;
+  if (state_.config.checks_sessions && state_.voters_in_force().notes().level >= kSessionChecksLevel)
+    CheckSessions(role, serves_follower);
+}
+
+// A replica that is owed more than this round gets a push, which carries the round too. A follower's read also needs
+// the high watermark, whose notice may otherwise wait.
+void Reads::CheckSessions(Leader& role, bool serves_follower) {
+  for (auto& [key, replica] : role.replicas.replicas()) {
+    const bool is_owed_more = replica.told_read_round + 1 < role.read_round ||
+                              replica.send_position() < state_.log.end_offset() ||
+                              (serves_follower && replica.told_high_watermark < state_.high_watermark);
+    if (is_owed_more || !replica.open() || replica.fenced()) continue;
+    replica.told_read_round = replica.checked_round = role.read_round;
+    checks_.push_back({key.id, replica.incarnation(), replica.session(), role.read_round});
+  }
+}
+
+SessionNews Reads::TakeSessionNews() {
+  SessionNews news{.checks = std::exchange(checks_, {})};
+  const Follower* const follower = state_.As<Follower>();
+  if (follower != nullptr && follower->session.has_value()) news.fetch_session = follower->session->id;
+  if (state_.As<Leader>() != nullptr) news.oldest_round = queue_.oldest_round();
+  return news;
+}
+
+// M-177: a session belongs to one leadership, so an answer to an earlier one's question finds no replica.
+void Reads::SessionChecked(const SessionCheck& check, bool is_open) {
+  Leader* const role = state_.As<Leader>();
+  if (role == nullptr || check.round > role->read_round) return;
+  for (auto& [key, replica] : role->replicas.replicas()) {
+    if (key.id != check.peer || replica.incarnation() != check.process || replica.session() != check.session) continue;
+    if (is_open) {
+      QUORATE_MARK("session-confirmed");
+      replica.confirmed_round = std::max(replica.confirmed_round, check.round);
+    } else {
+      QUORATE_MARK("session-denied");
+      replica.checked_round = 0;
+      replica.owes_answer = role->push_needed = true;
+    }
+  }
 }
 
 void Reads::FinishLeaderRound(const Leader& role) {
   if (!queue_.round_runs()) return;
   const uint64_t confirmed = state_.MajorityReached(role, role.read_round, uint64_t{0}, [](const Progress& replica) {
-    return replica.fenced() ? 0 : replica.read_round();
+    return replica.fenced() ? 0 : std::max(replica.read_round(), replica.confirmed_round);
   });
   while (const std::optional<ReadRound> round = queue_.EndRound(confirmed)) {
     for (const PendingRead& read : round->reads) Answer(read, round->offset);

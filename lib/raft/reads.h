@@ -48,6 +48,8 @@ class ReadQueue {
 
   [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
   [[nodiscard]] bool round_runs() const { return !rounds_.empty(); }
+  [[nodiscard]] uint64_t oldest_round() const { return rounds_.empty() ? UINT64_MAX : rounds_.front().id; }
+  [[nodiscard]] bool has_waiting_follower() const;
   [[nodiscard]] bool wants_round() const { return has_waiting() && rounds_.size() < kRoundsMax; }
   // The running round with this id, or null.
   [[nodiscard]] const ReadRound* Find(uint64_t id) const;
@@ -77,6 +79,8 @@ class Reads {
   void RunReads();
   void On(const Message& message, const ReadRequest& request);
   void On(const Message& message, const ReadResponse& response);
+  SessionNews TakeSessionNews();
+  void SessionChecked(const SessionCheck& check, bool is_open);
   void FailReads(Reason reason, absl::string_view why);
   void CancelRead(uint64_t id) { queue_.Cancel(id); }
   void AbandonRound() { queue_.AbandonRound(); }
@@ -84,6 +88,7 @@ class Reads {
 
  private:
   void StartLeaderRound(Leader& role);
+  void CheckSessions(Leader& role, bool serves_follower);
   void FinishLeaderRound(const Leader& role);
   void ForwardReads(Follower& role);
   void Answer(const PendingRead& read, absl::StatusOr<Offset> offset);
@@ -94,6 +99,7 @@ class Reads {
   Transfers& transfers_;
 
   ReadQueue queue_;  // empty in roles that serve none
+  std::vector<SessionCheck> checks_;
 };
 
 }  // namespace quorate::raft

@@ -12,6 +12,7 @@ namespace {
 void Rouse(Instant now, Leader& role, Progress& replica) {
   replica.may_sleep = replica.asleep = replica.begin_acknowledged = false;
   replica.begin_sent.reset();
+  replica.checked_round = 0;
   role.tick_at = now;
 }
 
@@ -125,7 +126,7 @@ bool Sleep::SettleFollowers(Leader& role) {
   for (auto& [key, replica] : role.replicas.replicas()) {
     const bool is_caught_up = replica.durable_end() == state_.log.end_offset() &&
                               replica.told_high_watermark == state_.high_watermark &&
-                              replica.read_round() >= role.read_round;
+                              std::max(replica.read_round(), replica.checked_round) >= role.read_round;
     replica.asleep = replica.may_sleep && is_caught_up && replica.open() && replica.hears() && !replica.fenced() &&
                      voters.Contains(key) && !state_.peers.unreachable().contains(key.id);
     if (replica.asleep) ++sleeping;

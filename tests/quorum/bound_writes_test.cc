@@ -22,8 +22,12 @@ using Pending = std::shared_ptr<std::optional<absl::StatusOr<Proposed>>>;
 class BoundCluster : public QuorumCluster {
  public:
   // Member 1 leads.
-  explicit BoundCluster(uint32_t sessions_max = 100) : QuorumCluster(3) {
-    adjust = [sessions_max](QuorumOptions& options) { options.sessions_max = sessions_max; };
+  explicit BoundCluster(uint32_t sessions_max = 100, const decltype(QuorumOptions::validate)& validate = nullptr)
+      : QuorumCluster(3) {
+    adjust = [sessions_max, validate](QuorumOptions& options) {
+      options.sessions_max = sessions_max;
+      options.validate = validate;
+    };
     StartAll();
     Pass(absl::Seconds(2));
     REQUIRE(Transfer(AwaitLeader(), NodeId(1)).ok());
@@ -138,6 +142,58 @@ TEST_CASE("M-115: a write whose caller's session has expired gets no other id", 
   REQUIRE(cluster.Write(2, write).ok());
   cluster.OpenSession(3);
   for (const int id : {1, 2}) CHECK(Verdict(cluster.Write(id, write)) == "session_expired not_applied");
+  cluster.CheckSums(1);
+}
+
+TEST_CASE("M-115: writes with ids that share a proposal each get their own result", "[quorum][bound]") {
+  const int member = GENERATE(1, 2);
+  const bool has_invalid = GENERATE(false, true);
+  CAPTURE(member, has_invalid);
+  int validations_of_ten = 0;
+  BoundCluster cluster(/*sessions_max=*/2, [&](absl::string_view record) {
+    if (record == "10") ++validations_of_ten;
+    return record == "bad" ? absl::InvalidArgumentError("bad") : absl::OkStatus();
+  });
+  const SessionId expired = cluster.OpenSession(1);
+  const SessionId one = cluster.OpenSession(1);
+  const SessionId other = cluster.OpenSession(1);
+  const auto begin = [&](const std::string& record, SessionId session, uint64_t sequence) {
+    return cluster.Begin(member, {.records = {record}, .id = ProposalId{session, sequence}});
+  };
+  // A proposal's size follows what has lately succeeded.
+  std::vector<Pending> warm_up;
+  for (uint64_t sequence = 100; sequence < 300; ++sequence) warm_up.push_back(begin("0", one, sequence));
+  for (const Pending& write : warm_up) REQUIRE(cluster.Finish(write).ok());
+
+  // The first write leaves alone, and the others gather behind it.
+  std::vector<std::pair<Pending, std::string>> writes;
+  writes.emplace_back(begin("1", one, 0), "ok 1");
+  writes.emplace_back(begin("10", other, 0), "ok 11");
+  writes.emplace_back(begin("1", one, 0), "ok 1");
+  writes.emplace_back(begin("10000", expired, 0), "session_expired not_applied");
+  writes.emplace_back(begin("100", one, 1), "ok 111");
+  writes.emplace_back(begin("100", one, 1), "ok 111");
+  writes.emplace_back(begin("20000", one, 1), "invalid_argument not_applied");
+  if (has_invalid) writes.emplace_back(begin("bad", other, 1), "invalid_argument not_applied");
+  writes.emplace_back(begin("1000", other, 2), "ok 1111");
+  for (const auto& [write, verdict] : writes) CHECK(Verdict(cluster.Finish(write)) == verdict);
+  CHECK(validations_of_ten == (has_invalid ? 2 : 1));  // it shared the refused call, and then went alone
+  cluster.CheckSums(1111);
+}
+
+TEST_CASE("Writes with ids that gather behind a hung disk end at their deadlines", "[quorum][bound]") {
+  BoundCluster cluster;
+  const SessionId session = cluster.OpenSession(1);
+  REQUIRE(cluster.Write(1, {.records = {"0"}, .id = ProposalId{session, 0}}).ok());
+  for (const int id : {1, 2, 3}) cluster.At(id).threads.Keep("quorate-log");
+  const Pending first = cluster.Begin(1, {.records = {"1"}, .id = ProposalId{session, 1}});
+  const Pending hasty =
+      cluster.Begin(1, {.records = {"10"}, .timeout = absl::Milliseconds(50), .id = ProposalId{session, 2}});
+  cluster.Pass(absl::Milliseconds(100));
+  REQUIRE(hasty->has_value());
+  CHECK(Verdict(cluster.Finish(hasty)) == "deadline_exceeded not_applied");
+  for (const int id : {1, 2, 3}) cluster.At(id).threads.LetGo();
+  CHECK(Verdict(cluster.Finish(first)) == "ok 1");
   cluster.CheckSums(1);
 }
 

@@ -1,6 +1,7 @@
 #include "quorum/strand.h"
 
 #include <atomic>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -10,6 +11,18 @@
 
 namespace quorate::quorum {
 namespace {
+
+TEST_CASE("Tasks that are submitted together share a flush, unless one is awaited", "[quorum]") {
+  std::string order;
+  Strand strand(/*relief=*/nullptr, [&] { order += '|'; });
+  const bool awaits = GENERATE(false, true);
+  strand.RunTogether([&] {
+    strand.Enter([&] { order += 'a'; });
+    if (awaits) strand.RunAndWait([&] { order += 'w'; });
+    strand.Run([&] { order += 'b'; });
+  });
+  CHECK(order == (awaits ? "aw|b|" : "ab|"));
+}
 
 TEST_CASE("an idle strand runs a task in place, on the caller's thread", "[quorum][strand]") {
   auto relief = ThreadExecutorFactory()->MakeSerial("relief");

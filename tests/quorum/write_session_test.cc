@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/flow/latency.h"
 #include "quorum/state/gathering.h"
 #include "quorum/state/session_table.h"
 #include "support/catch.h"
@@ -100,6 +101,23 @@ TEST_CASE_METHOD(Written, "Only writes with equal terms share a proposal, and th
     Add("1", absl::Seconds(5), terms);
   CHECK(!session.HasNext(/*would_wait=*/true));
   CHECK((Serve() == std::vector<size_t>{2, 3, 1}));
+}
+
+TEST_CASE_METHOD(Written, "A small proposal waits for the one before it only while proposals queue", "[quorum]") {
+  Burst(4000);
+  Latency far;
+  Latency crowded;
+  for (const int millis : {150, 150, 900, 150}) far.Note(absl::Milliseconds(millis));
+  for (const int millis : {1, 11, 21}) crowded.Note(absl::Milliseconds(millis));
+  Add("1");
+  CHECK(session.BusyUntil(crowded.queueing()) <= now);
+  Next();
+  Add("2");
+  CHECK(session.BusyUntil(far.queueing()) <= now);
+  CHECK(session.BusyUntil(crowded.queueing()) == now + absl::Milliseconds(30));
+  CHECK(session.BusyUntil(absl::Seconds(2)) == now + absl::Milliseconds(100));
+  for (int i = 0; i < 16; ++i) Add("3");
+  CHECK(session.BusyUntil(crowded.queueing()) <= now);
 }
 
 TEST_CASE_METHOD(Written, "A plain session gathers nothing", "[quorum]") {

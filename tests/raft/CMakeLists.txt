@@ -9,6 +9,7 @@ quorate_test(raft
           snapshot_install_rules_test.cc snapshot_parts_test.cc snapshot_rules_test.cc snapshot_test.cc transfer_test.cc
           watermark_pace_test.cc busy_replica_test.cc
           counterexamples_test.cc long_work_test.cc held_records_test.cc remedies_test.cc scripted_quorum.cc
+          session_checks_test.cc
   DEPENDS quorate::raft quorate::quorum)
 add_test(NAME raft_links_no_more
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/links_no_more.sh $<TARGET_FILE:quorate_raft> $<TARGET_FILE:quorate_base>)

@@ -37,6 +37,7 @@ struct OneCoreSetup {
   uint64_t snapshot_bytes_per_second = 0;
   std::optional<LogPosition> lost_end = {};
   TestedProtocol protocol = ProtocolUnderTest();
+  bool checks_sessions = false;
 };
 
 class OneCore {
@@ -45,6 +46,7 @@ class OneCore {
 
   explicit OneCore(Setup setup = {}) : random_(42) {
     config_.links_are_monitored = setup.protocol == TestedProtocol::kHost;
+    config_.checks_sessions = setup.checks_sessions;
     config_.cluster_id = Cluster();
     config_.self = Key(setup.self);
     config_.incarnation = IncarnationId(Uuid(9, 1));

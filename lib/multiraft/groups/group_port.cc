@@ -241,6 +241,18 @@ void GroupPort::Receive(const Envelope& envelope, Message message) {
   });
 }
 
+bool GroupPort::HasSession(const raft::SessionCheck& check) const {
+  return check.process == identity_.incarnation && check.session == fetch_session_.load();
+}
+
+void GroupPort::OnSessionChecked(const raft::SessionCheck& check, bool is_open) {
+  // The other followers' answers have ended that round.
+  if (is_open && check.round < oldest_round_.load()) return;
+  strand_.Enter([this, check, is_open] {
+    if (handler_ != nullptr) engine_->SessionChecked(check, is_open);
+  });
+}
+
 void GroupPort::Invite(NodeId host) { ports_.links->Send(host, {{EnvelopeKind::kInvitation, generation_, identity_}}); }
 
 bool GroupPort::seeks_leader() {
@@ -281,6 +293,7 @@ void GroupPort::TellRemoved(const ReplicaKey& replica) {
 
 void GroupPort::Configure(raft::EngineConfig* config) {
   config->links_are_monitored = true;
+  config->checks_sessions = true;
   config->has_one_life = assurances_.has_one_life;
   config->leads_until = assurances_.leads_until;
   config->time_lost = [this] { return ports_.pace->lost(); };
@@ -304,6 +317,13 @@ void GroupPort::Update(const Report& report) {
   if (report.catches_up != before.catches_up) ports_.catching_up += report.catches_up ? 1 : -1;
   if (report.seeks_leader != before.seeks_leader) ports_.leaderless += report.seeks_leader ? 1 : -1;
   if (report.removed && !before.removed) ports_.on_removed(group_, identity_.self.directory, report.displaced);
+}
+
+void GroupPort::Publish(const raft::SessionNews& news) {
+  if (fetch_session_.load() != news.fetch_session) fetch_session_.store(news.fetch_session);
+  if (oldest_round_.load() != news.oldest_round) oldest_round_.store(news.oldest_round);
+  for (const raft::SessionCheck& check : news.checks)
+    ports_.links->Send(check.peer, PackSessionCheck({EnvelopeKind::kSessionCheck, generation_, identity_}, check));
 }
 
 void GroupPort::NoteWork(Instant now, absl::Duration work) { ports_.budget->window().NoteWork(now, work, leads()); }

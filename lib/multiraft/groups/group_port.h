@@ -93,6 +93,9 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   // Whether this very replica has sent a message in its link's present session, and is still open.
   [[nodiscard]] bool Hears(const ReplicaKey& replica);
   void Receive(const Envelope& envelope, Message message);
+  // M-177: any thread answers, and the engine doesn't wake.
+  [[nodiscard]] bool HasSession(const raft::SessionCheck& check) const;
+  void OnSessionChecked(const raft::SessionCheck& check, bool is_open);
   void OnGone(NodeId host);
   void OnSessionChanged();
   void Invite(NodeId host);
@@ -111,6 +114,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] QuorumOwner owner() const override { return ports_.owner; }
   void Configure(raft::EngineConfig* config) override;
   void Update(const Report& report) override;
+  void Publish(const raft::SessionNews& news) override;
   void NoteWork(Instant now, absl::Duration work) override;
   absl::Status AdmitProposal(size_t bytes, size_t pending) override;
   [[nodiscard]] bool is_short_of_memory() const override { return ports_.memory->is_short(); }
@@ -176,6 +180,8 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   std::atomic<bool> is_preferred_{false};
   std::atomic<int16_t> level_{kQuorumLevelMin};
   std::atomic<bool> asleep_{false};
+  std::atomic<uint64_t> fetch_session_{0};  // both as in raft::SessionNews
+  std::atomic<uint64_t> oldest_round_{UINT64_MAX};
 
   Mutex mutex_;
   std::vector<Peer> peers_ QUORATE_GUARDED_BY(mutex_);

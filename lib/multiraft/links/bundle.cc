@@ -153,4 +153,21 @@ std::optional<ReplicaNote> UnpackReplicaNote(absl::string_view contents) {
   return in.ok() ? std::make_optional(note) : std::nullopt;
 }
 
+Parcel PackSessionCheck(const Envelope& envelope, const raft::SessionCheck& check) {
+  Parcel parcel{envelope};
+  parcel.contents.head.resize(sizeof(Uuid) + sizeof(check.session) + sizeof(check.round));
+  FieldWriter fields(parcel.contents.head.data());
+  fields.Put(check.process.value());
+  fields.Put(check.session);
+  fields.Put(check.round);
+  return parcel;
+}
+
+std::optional<raft::SessionCheck> UnpackSessionCheck(const Envelope& envelope, absl::string_view contents) {
+  ByteReader in(contents);
+  const raft::SessionCheck check{envelope.sender.self.id, TakeUuid<IncarnationId>(&in), in.Take<uint64_t>(),
+                                 in.Take<uint64_t>()};
+  return in.ok() && check.session != 0 ? std::make_optional(check) : std::nullopt;
+}
+
 }  // namespace quorate::multiraft

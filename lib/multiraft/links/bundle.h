@@ -18,6 +18,7 @@
 #include "quorate/history.h"
 #include "quorate/messages.h"
 #include "quorate/transport.h"
+#include "raft/engine_core.h"
 #include "transport/peer_codec.h"
 
 namespace quorate::multiraft {
@@ -35,15 +36,18 @@ struct BundleHeader {
 
 enum class EnvelopeKind : uint8_t {
   kMessage = 1,
-  kGone = 2,         // the sender's replica of the group isn't open
-  kInvitation = 3,   // the addressee is to join the group as an observer
-  kAddress = 4,      // where the sender's host listens; of no group
-  kSearch = 16,      // the sender's replica knows no leader, and asks the addressee to announce itself if it leads
-  kMovedAway = 17,   // the group has committed the removal of the addressee's replica, whose directory the envelope has
-  kApplied = 18,     // answers an invitation with a ReplicaNote
-  kSeatCheck = 19,   // a voter on a full host asks its leader, with a ReplicaNote, whether it was removed
-  kRollCall = 32,    // host_roll.h; of no group
-  kRollAnswer = 33,  // likewise; the envelope has the asker's process
+  kGone = 2,        // the sender's replica of the group isn't open
+  kInvitation = 3,  // the addressee is to join the group as an observer
+  kAddress = 4,     // where the sender's host listens; of no group
+  kSearch = 16,     // the sender's replica knows no leader, and asks the addressee to announce itself if it leads
+  kMovedAway = 17,  // the group has committed the removal of the addressee's replica, whose directory the envelope has
+  kApplied = 18,    // answers an invitation with a ReplicaNote
+  kSeatCheck = 19,  // a voter on a full host asks its leader, with a ReplicaNote, whether it was removed
+  kSessionCheck = 20,   // a leader asks whether the addressee's replica has a fetch session
+  kSessionOpen = 21,    // it has
+  kSessionClosed = 22,  // it hasn't
+  kRollCall = 32,       // host_roll.h; of no group
+  kRollAnswer = 33,     // likewise; the envelope has the asker's process
 };
 
 struct Envelope {
@@ -91,6 +95,8 @@ Parcel PackAddress(const Endpoint& address);
 std::optional<Endpoint> UnpackAddress(absl::string_view contents);
 Parcel PackReplicaNote(const Envelope& envelope, const ReplicaNote& note);
 std::optional<ReplicaNote> UnpackReplicaNote(absl::string_view contents);
+Parcel PackSessionCheck(const Envelope& envelope, const raft::SessionCheck& check);
+std::optional<raft::SessionCheck> UnpackSessionCheck(const Envelope& envelope, absl::string_view contents);
 
 }  // namespace quorate::multiraft
 

@@ -27,6 +27,7 @@ class SoleTenant final : public Tenancy {
   void Attach(Engine* /*engine*/) override {}
   void Configure(raft::EngineConfig* /*config*/) override {}
   void Update(const Report& /*report*/) override {}
+  void Publish(const raft::SessionNews& /*news*/) override {}
   void NoteWork(Instant /*now*/, absl::Duration /*work*/) override {}
   absl::Status AdmitProposal(size_t /*bytes*/, size_t /*pending*/) override { return absl::OkStatus(); }
   [[nodiscard]] bool is_short_of_memory() const override { return false; }

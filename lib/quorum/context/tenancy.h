@@ -70,6 +70,8 @@ class Tenancy {
   // Tells the core what the host knows. The tenancy outlives the core.
   virtual void Configure(raft::EngineConfig* config) = 0;
   virtual void Update(const Report& report) = 0;
+  // With Sharing::links. It precedes the effects of the same events (EngineCore::TakeSessionNews).
+  virtual void Publish(const raft::SessionNews& news) = 0;
   // The state machine has just worked for so long. The apply thread calls it.
   virtual void NoteWork(Instant now, absl::Duration work) = 0;
   // `pending` is the size of the group's other uncommitted proposals. Fails with kOverloaded.

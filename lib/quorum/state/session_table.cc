@@ -27,6 +27,7 @@ constexpr uint8_t kMessagesTag = 4;
 constexpr size_t kMessagesPieceBytes = 512u << 10;
 
 constexpr size_t kResultOverheadBytes = 32;
+constexpr size_t kProposalsReserved = 256;
 
 // In a gathering session, a result that is too large to be kept is replaced by one of exactly the limit. That marks it
 // in a way that snapshots and a database's note preserve.
@@ -103,9 +104,7 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
                                   " has expired; open a new session. Earlier attempts may have been applied"));
   }
   Session& session = found->second;
-  auto use = by_last_use_.extract(std::exchange(session.last_used, offset));
-  use.key() = offset;
-  by_last_use_.insert(by_last_use_.end(), std::move(use));
+  session.last_used = offset;
   if (id.settled_below > session.settled_below) {
     session.settled_below = id.settled_below;
     ForgetBelow(&session, id.settled_below);
@@ -230,9 +229,14 @@ void SessionTable::ForgetBelow(Session* session, uint64_t sequence) {
 }
 
 void SessionTable::ExpireOldest() {
-  Session* const session = by_last_use_.begin()->second;
+  auto oldest = by_last_use_.extract(by_last_use_.begin());
+  while (oldest.key() != oldest.mapped()->last_used) {
+    oldest.key() = oldest.mapped()->last_used;
+    by_last_use_.insert(std::move(oldest));
+    oldest = by_last_use_.extract(by_last_use_.begin());
+  }
+  Session* const session = oldest.mapped();
   ForgetBelow(session, UINT64_MAX);
-  by_last_use_.erase(by_last_use_.begin());
   const Offset key = session->id.offset;
   sessions_.erase(key);
 }
@@ -252,7 +256,11 @@ std::vector<std::string> SessionTable::Encode(absl::string_view versions) const 
   if (!versions.empty()) records.push_back(static_cast<char>(kVersionsTag) + std::string(versions));
   // Release 0.5 reads the mark as a session that nobody has, and expires that first.
   if (is_marked_) encode({.id = {Epoch(0), kNoOffset}, .last_used = kNoOffset});
-  for (const auto& [offset, session] : sessions_) encode(session);
+  std::vector<std::pair<int64_t, const Session*>> sorted;
+  sorted.reserve(sessions_.size());
+  for (const auto& [number, session] : sessions_) sorted.emplace_back(number.value(), &session);
+  std::ranges::sort(sorted);
+  for (const auto& [number, session] : sorted) encode(*session);
   return records;
 }
 
@@ -336,16 +344,24 @@ std::string EncodeOpenSession(uint32_t sessions_max, Random* random, bool gather
   return record;
 }
 
+void AppendProposalId(const ProposalId& id, std::string* out) {
+  AppendLittleEndian(id.session.epoch.value(), out);
+  AppendLittleEndian(id.session.offset.value(), out);
+  AppendLittleEndian(id.sequence, out);
+  AppendLittleEndian(id.settled_below, out);
+}
+
+ProposalId TakeProposalId(ByteReader* in) {
+  return {{Epoch(in->Take<int32_t>()), Offset(in->Take<int64_t>())}, in->Take<uint64_t>(), in->Take<uint64_t>()};
+}
+
 std::vector<absl::string_view> PackSessionRecords(const ProposalId& id, absl::Span<const absl::string_view> records,
                                                   std::string* buffer) {
   size_t bytes = kProposalIdBytes;
   for (const absl::string_view record : records) bytes += kSessionPrefixBytes + record.size();
   *buffer = raft::SessionRecordPrefix(SessionRecordType::kFirstRecord);
   buffer->reserve(bytes);
-  AppendLittleEndian(id.session.epoch.value(), buffer);
-  AppendLittleEndian(id.session.offset.value(), buffer);
-  AppendLittleEndian(id.sequence, buffer);
-  AppendLittleEndian(id.settled_below, buffer);
+  AppendProposalId(id, buffer);
   AppendLittleEndian(static_cast<uint32_t>(records.size()), buffer);
   const std::string prefix = raft::SessionRecordPrefix(SessionRecordType::kRecord);
   std::vector<absl::string_view> packed;
@@ -360,6 +376,25 @@ std::vector<absl::string_view> PackSessionRecords(const ProposalId& id, absl::Sp
   return packed;
 }
 
+std::vector<absl::string_view> PackNumberedRecords(absl::Span<const ProposalId> ids,
+                                                   absl::Span<const absl::string_view> records, std::string* buffer) {
+  size_t bytes = 0;
+  for (const absl::string_view record : records) bytes += kSessionPrefixBytes + kProposalIdBytes + record.size();
+  buffer->reserve(bytes);
+  const std::string prefix = raft::SessionRecordPrefix(SessionRecordType::kFirstRecord);
+  std::vector<absl::string_view> packed;
+  packed.reserve(records.size());
+  for (size_t i = 0; i < records.size(); ++i) {
+    const size_t begin = buffer->size();
+    buffer->append(prefix);
+    AppendProposalId(ids[i], buffer);
+    AppendLittleEndian(uint32_t{1}, buffer);
+    buffer->append(records[i].data(), records[i].size());
+    packed.emplace_back(buffer->data() + begin, buffer->size() - begin);
+  }
+  return packed;
+}
+
 void AddSessionPrefixes(absl::Span<std::string> records) {
   const std::string prefix = raft::SessionRecordPrefix(SessionRecordType::kRecord);
   for (std::string& record : records) record.insert(0, prefix);
@@ -368,6 +403,7 @@ void AddSessionPrefixes(absl::Span<std::string> records) {
 absl::StatusOr<std::vector<LoggedProposal>> DecodeSessionBatch(const Batch& batch) {
   std::vector<LoggedProposal> proposals;
   if (HasVersionRecord(batch)) return proposals;
+  proposals.reserve(std::min<size_t>(batch.record_count(), kProposalsReserved));
   Offset offset = batch.base_offset();
   uint32_t missing = 0;  // records that the last proposal still lacks
   for (const absl::string_view record : batch.Records()) {
@@ -388,11 +424,7 @@ absl::StatusOr<std::vector<LoggedProposal>> DecodeSessionBatch(const Batch& batc
       proposals.back().session_number = in.AtEnd() ? offset : Offset(in.Take<int64_t>());
       is_valid = in.AtEnd() && proposals.back().sessions_max > 0;
     } else if (type == SessionRecordType::kFirstRecord && missing == 0) {
-      ProposalId id;
-      id.session.epoch = Epoch(in.Take<int32_t>());
-      id.session.offset = Offset(in.Take<int64_t>());
-      id.sequence = in.Take<uint64_t>();
-      id.settled_below = in.Take<uint64_t>();
+      const ProposalId id = TakeProposalId(&in);
       missing = in.Take<uint32_t>() - 1;
       is_valid = in.ok() && !id.opens_session() && missing < batch.end_offset() - offset;
       if (is_valid) {

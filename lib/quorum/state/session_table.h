@@ -22,10 +22,14 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
+#include "absl/container/inlined_vector.h"
+#include "absl/container/node_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
+#include "base/little_endian.h"
 #include "quorate/batch.h"
 #include "quorate/client_session.h"
 #include "quorate/quorum_node.h"
@@ -93,9 +97,10 @@ class SessionTable {
   void ForgetBelow(Session* session, uint64_t sequence);
   void ExpireOldest();
 
-  std::map<Offset, Session> sessions_;        // keyed by SessionId::offset
-  std::map<Offset, Session*> by_last_use_;    // keyed by Session::last_used
-  std::map<Offset, Proposed*> with_results_;  // keyed by base offset, so the oldest is first
+  absl::node_hash_map<Offset, Session> sessions_;  // keyed by SessionId::offset
+  // Keyed by Session::last_used, or by an earlier value of it. Only ExpireOldest corrects a key, so a write costs none.
+  std::map<Offset, Session*> by_last_use_;
+  absl::btree_map<Offset, Proposed*> with_results_;  // keyed by base offset, so the oldest is first
   // The order in which results are dropped. Small ones aren't listed, and go last, by age.
   std::map<std::pair<int, Offset>, Proposed*> largest_first_;
   size_t proposals_ = 0;
@@ -124,18 +129,24 @@ inline constexpr size_t kProposalIdBytes = 32;
 struct LoggedProposal {
   Offset offset = {};
   std::optional<ProposalId> id = {};
-  std::vector<absl::string_view> records = {};  // prefixes are stripped; empty if the proposal opens a session
-  uint32_t sessions_max = 0;                    // set only if the proposal opens a session
-  Offset session_number = {};                   // likewise: its SessionId::offset
+  absl::InlinedVector<absl::string_view, 1> records =
+      {};                      // prefixes are stripped; empty if the proposal opens a session
+  uint32_t sessions_max = 0;   // set only if the proposal opens a session
+  Offset session_number = {};  // likewise: its SessionId::offset
 };
 
 // Returns the record that opens a session. The record holds the leader's `sessions_max`, so that all members use the
 // same limit and expire the same sessions. `random` draws the session's number (M-92). Without it, the record's offset
 // names the session, as in logs below quorum level 3.
 std::string EncodeOpenSession(uint32_t sessions_max, Random* random = nullptr, bool gathers = false);
+void AppendProposalId(const ProposalId& id, std::string* out);
+ProposalId TakeProposalId(ByteReader* in);
 // Copies a proposal's records, at least one, with their prefixes into `buffer`, and returns views of the copies.
 std::vector<absl::string_view> PackSessionRecords(const ProposalId& id, absl::Span<const absl::string_view> records,
                                                   std::string* buffer);
+// The same for records that are each a proposal, with the id at their index.
+std::vector<absl::string_view> PackNumberedRecords(absl::Span<const ProposalId> ids,
+                                                   absl::Span<const absl::string_view> records, std::string* buffer);
 // Prefixes the records of a proposal without an id. That is needed only if another proposal in its batch has one.
 void AddSessionPrefixes(absl::Span<std::string> records);
 // Requires raft::CarriesProposals to be true for `batch`. The returned views point into the batch.

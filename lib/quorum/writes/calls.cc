@@ -111,6 +111,8 @@ absl::Status EncodeForSession(const ProposalId& id, absl::Span<const absl::strin
     waiter->records = {
         EncodeOpenSession(context.options.sessions_max, context.dependencies.random, id == kOpenGatheringSession)};
     waiter->packed = {waiter->records.front()};
+  } else if (waiter->numbered != nullptr) {
+    waiter->packed = PackNumberedRecords(waiter->numbered->ids, records, &waiter->records.emplace_back());
   } else {
     waiter->packed = PackSessionRecords(id, records, &waiter->records.emplace_back());
   }
@@ -204,29 +206,36 @@ bool Calls::BeginProposal(const Proposal& proposal, ProposalDone& done) {
   return true;
 }
 
-void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool skips_queue) {
-  if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done), skips_queue);
+void Calls::Validate(Proposal&& proposal, ProposalDone&& done, Extras extras) {
+  if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done), std::move(extras));
   if (!context_.tenancy.sharing().threads) {
     const absl::Status valid = ValidateRecords(context_.options, proposal);
-    return valid.ok() ? ProposeValid(std::move(proposal), std::move(done), skips_queue) : std::move(done)(valid);
+    return valid.ok() ? ProposeValid(std::move(proposal), std::move(done), std::move(extras)) : std::move(done)(valid);
   }
-  validator_.Add(
-      std::move(proposal), [this, skips_queue, done = std::move(done)](absl::StatusOr<Proposal> valid) mutable {
-        valid.ok() ? ProposeValid(*std::move(valid), std::move(done), skips_queue) : std::move(done)(valid.status());
-      });
+  validator_.Add(std::move(proposal),
+                 [this, extras = std::move(extras), done = std::move(done)](absl::StatusOr<Proposal> valid) mutable {
+                   if (!valid.ok()) return std::move(done)(valid.status());
+                   ProposeValid(*std::move(valid), std::move(done), std::move(extras));
+                 });
 }
 
-void Calls::Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done) {
+void Calls::Propose(Proposal&& proposal, absl::Span<const absl::string_view> records,
+                    std::shared_ptr<NumberedRecords> numbered, ProposalDone&& done) {
+  // A trial judges whole proposals. The caller repeats each write alone.
+  if (numbered != nullptr && trials_.is_enabled())
+    return std::move(done)(MakeError(Reason::kRefused, Outcome::kNotApplied, "this leader tries each write alone"));
+  Extras extras{.numbered = std::move(numbered)};
   if (proposal.id.has_value() && !context_.options.validate)
-    return ProposeValid(std::move(proposal), std::move(done), /*skips_queue=*/false, records);
+    return ProposeValid(std::move(proposal), std::move(done), std::move(extras), records);
   proposal.records = std::vector<std::string>(records.begin(), records.end());
-  Propose(std::move(proposal), std::move(done));
+  Validate(std::move(proposal), std::move(done), std::move(extras));
 }
 
-void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool skips_queue,
+void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, Extras extras,
                          absl::Span<const absl::string_view> borrowed) {
   auto waiter = std::make_shared<ProposalWaiter>();
   waiter->done = std::move(done);
+  waiter->numbered = std::move(extras.numbered);
   waiter->in_session = proposal.id.has_value();
   absl::Status refusal = TakeRecords(proposal, borrowed, context_, waiter.get());
   if (refusal.ok()) refusal = Refusal();
@@ -261,7 +270,7 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool skips_qu
     waiter->opens_session = waiter->in_session && proposal.id->opens_session();
     waiter->id = proposal.id.value_or(ProposalId());
     waiter->frees_space = proposal.frees_space;
-    waiter->skips_queue = skips_queue || waiter->opens_session || waiter->id.session == kDigestMarkSession;
+    waiter->skips_queue = extras.skips_queue || waiter->opens_session || waiter->id.session == kDigestMarkSession;
     refusal = proposals_.Add(waiter, context_.options.pending_bytes_max);
   }
   if (!refusal.ok()) waiter->Complete(refusal);

@@ -93,9 +93,12 @@ class Calls {
   // Any thread may call it, before an application's proposal goes to the strand. False: `done` has got a refusal.
   [[nodiscard]] bool BeginProposal(const Proposal& proposal, ProposalDone& done);
   // A timer's record skips the queue. It has one at a time, so it can't starve the others.
-  void Propose(Proposal&& proposal, ProposalDone&& done, bool skips_queue = false);
-  // The same for a proposal whose records lie in the caller's buffer.
-  void Propose(Proposal&& proposal, absl::Span<const absl::string_view> records, ProposalDone&& done);
+  void Propose(Proposal&& proposal, ProposalDone&& done, bool skips_queue = false) {
+    Validate(std::move(proposal), std::move(done), {.skips_queue = skips_queue});
+  }
+  // The same for a proposal whose records lie in the caller's buffer. `numbered` may be null.
+  void Propose(Proposal&& proposal, absl::Span<const absl::string_view> records,
+               std::shared_ptr<NumberedRecords> numbered, ProposalDone&& done);
   // Like Propose, but returns the base offset that the records will have. If the current epoch ends before the records
   // are committed, `done` gets an error. If this method itself returns an error, `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
@@ -142,9 +145,16 @@ class Calls {
   void StampWith(const VoterClocks* clocks) { clocks_ = clocks; }
 
  private:
+  // What a Proposal has no field for.
+  struct Extras {
+    bool skips_queue = false;
+    std::shared_ptr<NumberedRecords> numbered = {};
+  };
+
   [[nodiscard]] bool NeedsValidation(const Proposal& proposal) const;
+  void Validate(Proposal&& proposal, ProposalDone&& done, Extras extras);
   // A session's proposal may have its records in `borrowed`.
-  void ProposeValid(Proposal&& proposal, ProposalDone&& done, bool skips_queue,
+  void ProposeValid(Proposal&& proposal, ProposalDone&& done, Extras extras,
                     absl::Span<const absl::string_view> borrowed = {});
   absl::Status AppendNamedVersion(const std::vector<ProposalWaiterPtr>& proposals);
   void FinishRead(raft::ReadOutcome outcome);

@@ -223,7 +223,7 @@ void LeaderCaller::HoldHastyWrites(Instant now, absl::Duration apply_wait) {
   absl::Status refusal;
   std::erase_if(unsent_, [&](uint64_t id) {
     Pending& call = calls_.at(id);
-    if (call.kind != CallKind::kPropose || call.refusals < call.attempts) return false;
+    if (call.kind == CallKind::kSetVoters || call.refusals < call.attempts) return false;
     if (const absl::Duration left = call.deadline - now; needed < left) {
       // A patient write doesn't spend its margin in the leader's queue.
       call.reserve = std::clamp(left - kHoldMax * 3 / 4, apply_wait, 2 * apply_wait);
@@ -321,9 +321,9 @@ void LeaderCaller::Finish(uint64_t id, SideResult result) {
   unsent_.erase(id);
   wakes_.erase({call.wake_at, id});
   if (call.only_in.has_value()) --bound_calls_;
-  const bool is_in_doubt = call.refusals < call.attempts;
+  const bool is_in_doubt = call.refusals + (result.ok() ? 1 : 0) < call.attempts;
   if (!result.ok() && is_in_doubt) result = WithOutcome(result.status(), Outcome::kUnknown);
-  std::move(call.done)(std::move(result));
+  std::move(call.done)(std::move(result), is_in_doubt);
 }
 
 void LeaderCaller::FailUnsent(const absl::Status& why) {

@@ -28,7 +28,7 @@
 
 namespace quorate::quorum {
 
-enum class CallKind : uint8_t { kPropose = 1, kSetVoters = 2 };
+enum class CallKind : uint8_t { kPropose = 1, kSetVoters = 2, kProposeNumbered = 3 };
 
 struct CallAttempt {
   uint64_t call = 0;
@@ -92,7 +92,8 @@ class LeaderCallServer {
 
 class LeaderCaller {
  public:
-  using Done = absl::AnyInvocable<void(SideResult) &&>;
+  // `is_in_doubt`: an attempt other than the one that gave this result may have taken effect.
+  using Done = absl::AnyInvocable<void(SideResult, bool is_in_doubt) &&>;
 
   LeaderCaller(EngineContext& context, SideLink& link, Calls& local, LeaderCallServer& server)
       : context_(context), link_(link), local_(local), server_(server) {}

@@ -44,7 +44,8 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset, Instant now) {
   if (found == probes_.end()) return;
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
-  probe_distance_ = std::max(kProbeDistanceMin, (now - found->began) / kProbesPerRoundTrip);
+  latency_.Note(now - found->began);
+  probe_distance_ = std::max(kProbeDistanceMin, latency_.least() / kProbesPerRoundTrip + latency_.queueing());
   probes_.erase(found);
   // A confirmation says that all reads with ids up to `up_to` may complete once the log is applied up to `offset`. So
   // the new confirmation also covers the reads of earlier confirmations. An earlier confirmation is worth keeping

@@ -6,8 +6,9 @@
 // and its cost doesn't grow with the number of callers. At most kProbesMax probes are in flight at a time. At that
 // limit, new reads wait for a probe to end.
 //
-// Each probe costs a round of messages. So overlapping probes keep a distance of an eighth of the time that the last
-// one took. Without it, a crowd of readers would use up all probes at once, and later ones would wait a round trip.
+// Each probe costs a round of messages. So overlapping probes keep a distance of an eighth of the round trip. Without
+// it, a crowd of readers would use up all probes at once, and later ones would wait a round trip. The time that probes
+// lately spend in queues counts in full, because more of them would only lengthen those.
 //
 // If a probe is refused for lack of a leader, one new probe retries all its reads after retry_backoff. So during an
 // election, ten thousand waiting reads need no more probes than a single read.
@@ -33,6 +34,7 @@
 #include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/types.h"
+#include "quorum/flow/latency.h"
 
 namespace quorate::quorum {
 
@@ -44,6 +46,7 @@ class PendingReads {
   void Add(Instant deadline, ReadDone done);
 
   // ---- Probing. --------------------------------------------------------------------------------------
+  [[nodiscard]] bool has_probe() const { return !probes_.empty(); }
   // Whether some waiting read has no probe yet, and another probe is allowed.
   [[nodiscard]] bool MayProbe() const;
   // Like MayProbe, but also requires that the backoff and the distance have passed.
@@ -55,8 +58,11 @@ class PendingReads {
   void Confirmed(uint64_t probe, Offset offset, Instant now);
   // The quorum couldn't confirm the probe. The next probe waits until `when`.
   void Refused(uint64_t probe, Instant when, absl::Status why);
-  // Cancels the backoff, because the cause of the last failure may be gone.
-  void RetryNow() { retry_at_ = Instant(); }
+  // Cancels the backoff, because the cause of the last failure may be gone. The new leader has another distance.
+  void NoteNewLeader() {
+    retry_at_ = Instant();
+    latency_ = {};
+  }
 
   // ---- Completing. Each call completes at most `most` reads. A bool result says whether more remain. ----
   // Completes the reads whose confirmed offset is at most `applied_end`.
@@ -107,6 +113,7 @@ class PendingReads {
   uint64_t failed_through_ = 0;        // FailAll has failed all reads with ids up to this one
   absl::Status failed_why_;
   Instant retry_at_;
+  Latency latency_;
   absl::Duration probe_distance_ = kProbeDistanceMin;
   absl::Status last_refusal_;
 };

@@ -5,11 +5,14 @@
 #include <utility>
 #include <vector>
 
+#include "quorum/writes/propose_codec.h"
+
 namespace quorate::quorum {
 
 void WritePath::Enable(WriteTaker taker) {
   writes_.EndAt(std::move(taker));
   server_.Register(CallKind::kPropose, std::bind_front(&WritePath::Serve, this));
+  server_.Register(CallKind::kProposeNumbered, std::bind_front(&WritePath::Serve, this));
 }
 
 void WritePath::Write(CalledWrite&& write) {
@@ -29,15 +32,18 @@ void WritePath::Write(CalledWrite&& write) {
 
 void WritePath::Serve(const ServedCall& call, LeaderCallServer::Reply reply) {
   std::vector<absl::string_view> records;
-  std::optional<Proposal> proposal = DecodeProposeCall(call.request, &records);
+  const auto numbered = call.kind == CallKind::kProposeNumbered ? std::make_shared<NumberedRecords>() : nullptr;
+  std::optional<Proposal> proposal = numbered == nullptr ? DecodeProposeCall(call.request, &records)
+                                                         : DecodeNumberedCall(call.request, &numbered->ids, &records);
   if (!proposal.has_value()) return std::move(reply)(MalformedCall());
   proposal->timeout = call.timeout;
   proposal->expected_epoch = call.only_in;
   // The core notes a new host version in its next turn, and holds the proposal until then.
   if (proposal->host_version > context_.core->agreed_host_version()) context_.strand.Run([] {});
-  calls_.Propose(*std::move(proposal), records,
-                 [reply = std::move(reply)](const absl::StatusOr<Proposed>& proposed) mutable {
-                   std::move(reply)(EncodeProposeResult(proposed));
+  calls_.Propose(*std::move(proposal), records, numbered,
+                 [numbered, reply = std::move(reply)](const absl::StatusOr<Proposed>& proposed) mutable {
+                   std::move(reply)(numbered == nullptr ? EncodeProposeResult(proposed)
+                                                        : EncodeNumberedResult(proposed, *numbered));
                  });
 }
 

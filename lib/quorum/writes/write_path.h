@@ -60,7 +60,7 @@ class WritePath {
   LeaderCaller& caller_;
 
   WriteInbox inbox_;
-  Writes writes_{context_, caller_};
+  Writes writes_{context_, caller_, calls_.trials()};
 };
 
 }  // namespace quorate::quorum

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "quorum/state/gathering.h"
 #include "quorum/writes/call_rules.h"
 
 namespace quorate::quorum {
@@ -15,20 +14,22 @@ constexpr uint64_t kOpeningTicket = UINT64_MAX;
 // An opening outlasts a short write, so that the next write finds a session even on a long link.
 constexpr absl::Duration kOpeningTimeoutMin = absl::Seconds(5);
 
-// A leader admits a proposal whole or not at all. So a proposal holds only a part of what succeeds in a second, or it
-// could take longer than its writes have. Its time would also pass for a fixed cost, and raise the window's target.
-constexpr size_t kProposalsPerPace = 16;
-constexpr size_t kGatheredRecordsMin = 2;
-constexpr size_t kGatheredBytesMin = 4u << 10;
-constexpr size_t kGatheredResultBytesMax = 1u << 20;
 // A key has one proposal under way, so on a long link little succeeds in a second although the leader is idle. A
 // proposal that took only so much longer than a small one shows that one of twice its size isn't too large.
-constexpr absl::Duration kQuickProposalWork = absl::Milliseconds(1000 / kProposalsPerPace / 2);
+constexpr absl::Duration kQuickProposalWork = absl::Milliseconds(1000 / kProposalsPerSecondMin / 2);
 
 // With two proposals under way, the second waits for the sync of the first, and a third would too. On a long link that
 // is over long before the results come, so the assumption lasts only about as long as a sync.
 constexpr size_t kFlightsOfBusyLeader = 2;
 constexpr absl::Duration kLeaderBusyFor = absl::Milliseconds(1);
+
+// A small proposal costs mostly its fixed part, and would only lengthen the queues in which the one before it waits. So
+// it waits for that one's result, which normally comes within this multiple of the time in those queues.
+constexpr size_t kSmallProposalRecords = 16;
+constexpr int kWaitPerQueueing = 3;
+// A proposal that is stuck doesn't hold the writes of other keys up for longer.
+constexpr absl::Duration kQueueingWaitMax = absl::Milliseconds(100);
+constexpr int kTimeoutPerQueueingWait = 16;
 
 bool IsLiveWrite(const SessionWrite& write) { return write.done != nullptr; }
 bool SharesProposals(const SessionWrite& write) { return !write.goes_alone && write.records.size() == 1; }
@@ -108,12 +109,17 @@ bool WriteSession::HasNext(bool would_wait) const {
   if (!due_.empty() || WantsSession()) return true;
   if (waiting_.empty() || !session_.has_value() || next_sequence_ - SettledBelow() >= limits::kSessionWindowMax)
     return false;
-  return !would_wait || waiting_.size() >= records_max_ || waiting_bytes_ >= bytes_max_ ||
+  return !would_wait || waiting_.size() >= RecordsMax() || waiting_bytes_ >= size_.bytes() ||
          !SharesProposals(waiting_.front());
 }
 
-Instant WriteSession::BusyUntil() const {
-  return flights_.size() >= kFlightsOfBusyLeader ? sent_at_ + kLeaderBusyFor : Instant();
+Instant WriteSession::BusyUntil(absl::Duration queueing) const {
+  absl::Duration wait = flights_.size() >= kFlightsOfBusyLeader ? kLeaderBusyFor : absl::ZeroDuration();
+  if (!flights_.empty() && !waiting_.empty() && waiting_.size() < kSmallProposalRecords) {
+    wait = std::max(wait, std::min({kWaitPerQueueing * queueing, kQueueingWaitMax,
+                                    waiting_.front().timeout / kTimeoutPerQueueingWait}));
+  }
+  return wait > absl::ZeroDuration() ? sent_at_ + wait : Instant();
 }
 
 std::optional<SessionProposal> WriteSession::Next(Instant now, bool would_wait) {
@@ -138,7 +144,7 @@ void WriteSession::OnOpened(Instant now, const absl::StatusOr<Proposed>& opened)
   is_opening_ = false;
   if (opened.ok()) {
     session_ = SessionId{opened->epoch, opened->base_offset};
-    return NotePace(now, {});
+    return size_.Note(now, {});
   }
   if (ReasonOf(opened.status()) == Reason::kDeadlineExceeded) return;
   const absl::Status refusal = WithOutcome(opened.status(), Outcome::kNotApplied);
@@ -146,7 +152,7 @@ void WriteSession::OnOpened(Instant now, const absl::StatusOr<Proposed>& opened)
 }
 
 SessionProposal WriteSession::Gather(Instant now) {
-  NotePace(now, {});
+  size_.Note(now, {});
   const uint64_t sequence = next_sequence_++;
   const uint64_t ticket = sequence << kTicketShift;
   WriteList& writes = flights_.emplace_hint(flights_.end(), ticket, Flight{{*session_, sequence}})->second.writes;
@@ -156,7 +162,7 @@ SessionProposal WriteSession::Gather(Instant now) {
     const SessionWrite& next = from.front();
     if (!writes.empty() &&
         (!SharesProposals(writes.front()) || !SharesProposals(next) || next.terms != writes.front().terms ||
-         next.deadline <= now || writes.size() >= records_max_ || bytes + next.bytes > bytes_max_)) {
+         next.deadline <= now || writes.size() >= RecordsMax() || bytes + next.bytes > size_.bytes())) {
       return false;
     }
     bytes += next.bytes;
@@ -198,27 +204,6 @@ SessionProposal WriteSession::ProposalOf(uint64_t ticket) const {
     proposal.terms = {.frees_space = true};
   }
   return proposal;
-}
-
-void WriteSession::NotePace(Instant now, const Pace& finished) {
-  if (const absl::Duration age = now - pace_since_; age >= absl::Seconds(1)) {
-    last_pace_ = age < absl::Seconds(2) ? pace_ : Pace();
-    pace_ = {};
-    pace_since_ = now;
-  }
-  pace_.records += finished.records;
-  pace_.bytes += finished.bytes;
-  pace_.result_bytes_max = std::max(pace_.result_bytes_max, finished.result_bytes_max);
-  pace_.quick_records = std::max(pace_.quick_records, finished.quick_records);
-  pace_.quick_bytes = std::max(pace_.quick_bytes, finished.quick_bytes);
-  const auto lately = [this](size_t Pace::*field) { return std::max(pace_.*field, last_pace_.*field); };
-  const size_t bytes = kGatheredBytesMin + lately(&Pace::bytes) / kProposalsPerPace;
-  const size_t records = kGatheredRecordsMin + lately(&Pace::records) / kProposalsPerPace;
-  bytes_max_ = std::min(std::max(bytes, 2 * lately(&Pace::quick_bytes)), kGatheredBytesMax);
-  records_max_ = std::min({std::max(records, 2 * lately(&Pace::quick_records)), kGatheredRecordsMax,
-                           kGatheredResultBytesMax / (lately(&Pace::result_bytes_max) + 1)});
-  // A leader of release 1.1 that holds a level below 4 opens only plain sessions, which take no inquiries.
-  if (!Gathers(session_.value_or(SessionId()))) records_max_ = 1;
 }
 
 // ---- Results ----
@@ -264,14 +249,12 @@ void WriteSession::OnFailure(Instant now, uint64_t ticket, Flight& flight, const
 void WriteSession::OnSuccess(Instant now, Flight& flight, Proposed& proposed) {
   if (InquiredRecord(flight.id) != 0 && proposed.base_offset == kNeverApplied)
     return Renumber(flight.writes, /*singly=*/true);
-  Pace finished{.records = proposed.results.size()};
+  ProposalSize::Finished finished = ProposalSize::Of(0, proposed.results);
   if (finished.records != flight.writes.size() * flight.writes.front().records.size()) {
     return Fail(flight.writes,
                 MakeError(Reason::kCorruption, Outcome::kUnknown, "the leader sent the wrong number of results"),
                 /*is_in_doubt=*/true);
   }
-  for (const std::string& result : proposed.results)
-    finished.result_bytes_max = std::max(finished.result_bytes_max, result.size());
   if (ended_.empty()) ended_.reserve(flight.writes.size());
   size_t next = 0;
   for (SessionWrite& write : flight.writes) {
@@ -290,7 +273,7 @@ void WriteSession::OnSuccess(Instant now, Flight& flight, Proposed& proposed) {
       finished.quick_bytes = finished.bytes;
     }
   }
-  NotePace(now, finished);
+  size_.Note(now, finished);
 }
 
 // Writes that began together expire almost together. Another attempt in their last moment would only put them in doubt.

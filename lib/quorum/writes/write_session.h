@@ -32,12 +32,10 @@
 
 #include "absl/functional/function_ref.h"
 #include "quorate/quorum_node.h"
+#include "quorum/state/gathering.h"
+#include "quorum/writes/proposal_size.h"
 
 namespace quorate::quorum {
-
-// The most that several writes put into one proposal.
-inline constexpr size_t kGatheredRecordsMax = 256;
-inline constexpr size_t kGatheredBytesMax = 128u << 10;
 
 // Only writes with equal terms share a proposal.
 struct WriteTerms {
@@ -97,7 +95,8 @@ class WriteSession {
   [[nodiscard]] bool HasNext(bool would_wait) const;
   std::optional<SessionProposal> Next(Instant now, bool would_wait);
   // A remote caller can't see the leader's queue, and assumes until this time that a proposal would wait.
-  [[nodiscard]] Instant BusyUntil() const;
+  // `queueing` is the time that its proposals lately wait in queues, if it measures that.
+  [[nodiscard]] Instant BusyUntil(absl::Duration queueing = absl::ZeroDuration()) const;
 
   // Ignores a ticket that it doesn't await.
   void OnResult(Instant now, uint64_t ticket, absl::StatusOr<Proposed> result);
@@ -133,16 +132,8 @@ class WriteSession {
     Instant since = {};
   };
 
-  // What has succeeded within one second.
-  struct Pace {
-    size_t records = 0;
-    size_t bytes = 0;
-    size_t result_bytes_max = 0;
-    // Of the largest ordered proposal that took hardly longer than `latency_`.
-    size_t quick_records = 0;
-    size_t quick_bytes = 0;
-  };
-
+  // A leader of release 1.1 that holds a level below 4 opens only plain sessions, which take no inquiries.
+  [[nodiscard]] size_t RecordsMax() const { return Gathers(session_.value_or(SessionId())) ? size_.records() : 1; }
   [[nodiscard]] bool WantsSession() const { return !session_.has_value() && !waiting_.empty() && !is_opening_; }
   [[nodiscard]] uint64_t SettledBelow() const;
   SessionProposal Opening(Instant now);
@@ -154,7 +145,6 @@ class WriteSession {
   void OnDeadline(Instant now, uint64_t ticket, Flight flight, const absl::Status& error);
   void Inquire(uint64_t ticket, Flight& flight);
   void Renumber(WriteList& writes, bool singly);
-  void NotePace(Instant now, const Pace& finished);
   void Fail(WriteList& writes, const absl::Status& error, bool is_in_doubt);
   void FailWaiting(absl::FunctionRef<absl::Status(const SessionWrite&)> judge);
   WriteList::iterator EndWaiting(WriteList::iterator write, absl::Status error);
@@ -180,11 +170,7 @@ class WriteSession {
   Instant sent_at_;
 
   absl::Duration latency_;  // of the last small proposal, or of a quicker one since
-  Instant pace_since_;
-  Pace pace_;
-  Pace last_pace_;
-  size_t records_max_ = 1;  // of one proposal
-  size_t bytes_max_ = 0;
+  ProposalSize size_;
 };
 
 }  // namespace quorate::quorum

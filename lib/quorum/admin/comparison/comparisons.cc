@@ -10,15 +10,15 @@
 #include "base/problem_kinds.h"
 #include "base/retry.h"
 #include "quorate/status.h"
-#include "quorum/writes/writes.h"
+#include "quorum/writes/propose_codec.h"
 
 namespace quorate::quorum {
 namespace {
 
+constexpr absl::Duration kFirstDigestPoll = absl::Milliseconds(2);
 constexpr absl::Duration kDigestPollPeriod = absl::Milliseconds(50);
 constexpr absl::Duration kWaitForSilentVoters = absl::Seconds(5);
 // A copy may be waiting, and a host makes thousands. So these are short, but for the time that a large database needs.
-constexpr absl::Duration kRoutineFirstPoll = absl::Milliseconds(2);
 constexpr absl::Duration kRoutineWaitForOrders = absl::Seconds(1);
 constexpr absl::Duration kRoutineWaitForMark = absl::Seconds(10);
 constexpr absl::Duration kRoutineTimeout = absl::Hours(6);
@@ -101,10 +101,10 @@ void Comparisons::Step(Round& round) {
 }
 
 void Comparisons::StepLater(Round& round) {
-  const absl::Duration first = round.purpose == Purpose::kRequest ? kDigestPollPeriod : kRoutineFirstPoll;
-  context_.RunLater(ExponentialBackoff(first, kDigestPollPeriod, round.polls++), [this, token = round.token] {
-    if (Round* const running = Find(token)) Step(*running);
-  });
+  context_.RunLater(ExponentialBackoff(kFirstDigestPoll, kDigestPollPeriod, round.polls++),
+                    [this, token = round.token] {
+                      if (Round* const running = Find(token)) Step(*running);
+                    });
 }
 
 bool Comparisons::MayReachMajority(const Round& round) {
@@ -125,7 +125,7 @@ void Comparisons::Mark(Round& round) {
   mark.frees_space = true;  // it is tiny, and reaches no state machine
   // The mark may be unable to commit before the very copy that waits for it.
   const Instant deadline = is_routine ? *round.marked_at + kRoutineWaitForMark : round.deadline;
-  caller_.Call(CallKind::kPropose, EncodeProposeCall(mark), deadline, [this, token](const SideResult& result) {
+  caller_.Call(CallKind::kPropose, EncodeProposeCall(mark), deadline, [this, token](const SideResult& result, bool) {
     // A committed mark is skipped as a proposal of an expired session.
     Round* const running = Find(token);
     if (running != nullptr && !running->result.has_value() && !result.ok() &&

@@ -92,7 +92,7 @@ void WantedVoters::SetVoters(std::vector<Voter> voters, VoterChangeOptions optio
   absl::StatusOr<std::string> request = EncodeSetVotersCall(std::move(voters), options.dry_run);
   if (!request.ok()) return std::move(done)(request.status());
   caller_.Call(CallKind::kSetVoters, *std::move(request), context_.Now() + options.timeout,
-               [done = std::move(done)](const SideResult& result) mutable { std::move(done)(result.status()); });
+               [done = std::move(done)](const SideResult& result, bool) mutable { std::move(done)(result.status()); });
 }
 
 void WantedVoters::RemoveVoter(ReplicaKey key, VoterChangeOptions options, CallDone done) {

@@ -309,7 +309,11 @@ absl::StatusOr<Proposed> Applier::AnswerRepetition(Skipped& skipped) const {
 
 void Applier::Complete(WaitingBatch& batch) {
   for (const ProposalWaiterPtr& waiter : batch.waiters) {
-    if (const auto found = skipped_.find(waiter->base_offset); found != skipped_.end()) {
+    if (waiter->numbered != nullptr) {
+      const Offset end = waiter->base_offset + static_cast<int64_t>(waiter->record_count);
+      for (auto at = skipped_.lower_bound(waiter->base_offset); at != skipped_.end() && at->first < end; ++at)
+        waiter->numbered->skipped.emplace_back(at->first - waiter->base_offset, std::move(at->second.response));
+    } else if (const auto found = skipped_.find(waiter->base_offset); found != skipped_.end()) {
       waiter->Complete(std::move(found->second.response));
       continue;
     }
