@@ -3,16 +3,21 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <tuple>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "base/final_error.h"
+#include "base/send_scope.h"
 #include "base/utf8.h"
 #include "cluster/auth/access_control.h"
 #include "cluster/sharded_state/message_calls.h"
 #include "metadata/hosting.h"
+#include "net/io_threads.h"
 #include "quorate/blocking.h"
 #include "quorate/kafka_errors.h"
 #include "quorum/state/refusals.h"
+#include "quorum/writes/call_together.h"
 #include "quorum/writes/known_leader.h"
 #include "service/by_key/all_partitions.h"
 #include "service/member/queries.h"
@@ -119,13 +124,14 @@ std::shared_ptr<KeyService> KeyService::Attach(Parts parts) {
 void KeyService::Serve(InstancePort port) {
   port_ = std::move(port);
   for (RpcServer* server : port_.servers) {
-    server->Handle(service::kKeyMethod, [self = shared_from_this()](const RpcRequest& remote, RpcReply reply) {
-      absl::StatusOr<KeyRequest> request = service::DecodeKeyRequest(remote.payload);
-      if (!request.ok()) return std::move(reply)(request.status());
-      // The wire has whole milliseconds, and a node refuses a timeout of 0 as invalid.
-      request->proposal.timeout = std::max(std::min(remote.timeout, request->proposal.timeout), absl::Milliseconds(1));
-      self->OnRequest(*std::move(request), &remote, std::move(reply));
-    });
+    const auto arrivals = std::make_shared<Arrivals>();
+    server->Handle(service::kKeyMethod,
+                   [self = shared_from_this(), arrivals](const RpcRequest& remote, RpcReply reply) {
+                     absl::StatusOr<KeyRequest> request = self->Admit(remote);
+                     if (!request.ok()) return std::move(reply)(request.status());
+                     if (arrivals->Add({*std::move(request), std::move(reply)}))
+                       net::IoThread::AfterInput([self, arrivals] { self->ServeAll(arrivals->Take()); });
+                   });
   }
   raft_topics::Plane* const plane = parts_.member->raft.get();
   const auto sends = [](const auto& topic) { return !topic.second.sends_to.empty(); };
@@ -230,8 +236,9 @@ absl::StatusOr<std::unique_ptr<service::KeyRouter>> KeyService::MakeRouter() {
   if (parts.rpc == nullptr) {
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "no thread or descriptor is left for calls by key");
   }
-  parts.serve_here = [this](KeyRequest request, RpcReply reply) {
-    OnRequest(std::move(request), nullptr, std::move(reply));
+  parts.serve_here = [this, arrivals = std::make_shared<Arrivals>()](KeyRequest request, RpcReply reply) {
+    if (arrivals->Add({std::move(request), std::move(reply)}))
+      SendScope::Defer([this, arrivals] { ServeAll(arrivals->Take()); });
   };
   parts.known_hosts = [this] {
     if (parts_.member->raft != nullptr) return parts_.member->raft->Hosts();
@@ -242,12 +249,56 @@ absl::StatusOr<std::unique_ptr<service::KeyRouter>> KeyService::MakeRouter() {
 
 // ---- The routers' requests ----
 
-void KeyService::OnRequest(KeyRequest request, const RpcRequest* remote, RpcReply reply) {
-  if (!gate_.Enter()) return std::move(reply)(InstanceStopped());
-  absl::Status status = remote == nullptr ? absl::OkStatus() : Authorize(request, *remote);
-  if (status.ok()) status = Handle(std::move(request), &reply);
+bool KeyService::Arrivals::Add(Arrival arrival) {
+  const MutexLock lock(mutex);
+  waiting.push_back(std::move(arrival));
+  return waiting.size() == 1;
+}
+
+std::vector<KeyService::Arrival> KeyService::Arrivals::Take() {
+  const MutexLock lock(mutex);
+  return std::exchange(waiting, {});
+}
+
+absl::StatusOr<KeyRequest> KeyService::Admit(const RpcRequest& remote) {
+  absl::StatusOr<KeyRequest> request = service::DecodeKeyRequest(remote.payload);
+  if (!request.ok()) return request;
+  // The wire has whole milliseconds, and a node refuses a timeout of 0 as invalid.
+  request->proposal.timeout = std::max(std::min(remote.timeout, request->proposal.timeout), absl::Milliseconds(1));
+  if (!gate_.Enter()) return InstanceStopped();
+  const absl::Status allowed = Authorize(*request, remote);
   gate_.Leave();
-  if (!status.ok()) std::move(reply)(std::move(status));
+  if (!allowed.ok()) return allowed;
+  return request;
+}
+
+// The requests share one write to the host's log, and one bundle to each other host.
+void KeyService::ServeAll(std::vector<Arrival> arrivals) {
+  if (!gate_.Enter()) {
+    for (Arrival& arrival : arrivals) std::move(arrival.reply)(InstanceStopped());
+    return;
+  }
+  const auto target_of = [](const Arrival* arrival) {
+    const KeyRequest& request = arrival->request;
+    return std::tuple(request.partition, request.topic_id, request.kind == KeyRequest::Kind::kRoutes,
+                      absl::string_view(request.topic));
+  };
+  absl::InlinedVector<Arrival*, 1> sorted;
+  for (Arrival& arrival : arrivals) sorted.push_back(&arrival);
+  // Requests with one target keep the order of their addresses, which is that of their arrival.
+  std::ranges::sort(sorted, {}, [&](const Arrival* arrival) { return std::pair(target_of(arrival), arrival); });
+  {
+    const SendScope together;
+    for (absl::Span<Arrival* const> left = sorted; !left.empty();) {
+      size_t count = 1;
+      while (count < left.size() && target_of(left[count]) == target_of(left.front())) ++count;
+      if (const absl::Status refusal = Handle(left.first(count)); !refusal.ok()) {
+        for (Arrival* const arrival : left.first(count)) std::move(arrival->reply)(refusal);
+      }
+      left.remove_prefix(count);
+    }
+  }
+  gate_.Leave();
 }
 
 absl::Status KeyService::Authorize(const KeyRequest& request, const RpcRequest& remote) const {
@@ -270,19 +321,25 @@ absl::Status KeyService::Authorize(const KeyRequest& request, const RpcRequest& 
   return access.Check(operation, security::Resource::Topic(request.topic));
 }
 
-absl::Status KeyService::Handle(KeyRequest request, RpcReply* reply) const {
+absl::Status KeyService::Handle(absl::Span<Arrival* const> arrivals) const {
+  const KeyRequest& request = arrivals.front()->request;
   const absl::StatusOr<raft_topics::KnownTopic> topic = FindTopic(request.topic);
-  if (request.kind == KeyRequest::Kind::kRoutes) {
-    if (topic.ok()) std::move (*reply)(service::EncodeKeyRoutes(RoutesOf(*topic)));
-    return topic.status();
-  }
   if (!topic.ok()) return topic.status();
+  if (request.kind == KeyRequest::Kind::kRoutes) {
+    const std::string routes = service::EncodeKeyRoutes(RoutesOf(*topic));
+    for (Arrival* const arrival : arrivals) std::move(arrival->reply)(routes);
+    return absl::OkStatus();
+  }
   // M-222: the ACLs have judged the name, so the id must be that name's.
   const bool may_be_here = topic->id.value() == request.topic_id && parts_.member->raft != nullptr;
   const PartitionId id{topic->id, request.partition};
   const raft_topics::ReplicaPtr replica = may_be_here ? parts_.member->raft->Find(id) : nullptr;
   const auto call = [&](QuorumNode& node) {
-    CallReplica(replica, node, parts_, std::move(request), std::move(*reply));
+    const auto call_each = [&] {
+      for (Arrival* const arrival : arrivals)
+        CallReplica(replica, node, parts_, std::move(arrival->request), std::move(arrival->reply));
+    };
+    arrivals.size() == 1 ? call_each() : quorum::CallTogether(node, call_each);
   };
   if (replica != nullptr && replica->Use(call)) return absl::OkStatus();
   return MakeError(

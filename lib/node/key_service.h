@@ -56,17 +56,30 @@ class KeyService : public std::enable_shared_from_this<KeyService> {
   static absl::StatusOr<std::string> Wait(absl::FunctionRef<void(Done)> call);
 
  private:
+  struct Arrival {
+    service::KeyRequest request;
+    RpcReply reply;
+  };
+  // The requests that one thread has got in its present turn.
+  struct Arrivals {
+    Mutex mutex;
+    std::vector<Arrival> waiting QUORATE_GUARDED_BY(mutex);
+
+    bool Add(Arrival arrival);  // returns true for the first
+    std::vector<Arrival> Take();
+  };
+
   void Serve(InstancePort port);
   void Stop();
   template <typename End>
   void Call(service::KeyCall call, End end, const absl::Status& refusal = absl::OkStatus());
   absl::StatusOr<service::KeyRouter*> Router();
   absl::StatusOr<std::unique_ptr<service::KeyRouter>> MakeRouter();
-  // `remote` is null for this instance's own request.
-  void OnRequest(service::KeyRequest request, const RpcRequest* remote, RpcReply reply);
+  absl::StatusOr<service::KeyRequest> Admit(const RpcRequest& remote);
+  void ServeAll(std::vector<Arrival> arrivals);
   [[nodiscard]] absl::Status Authorize(const service::KeyRequest& request, const RpcRequest& remote) const;
-  // Takes `reply` unless it returns an error.
-  absl::Status Handle(service::KeyRequest request, RpcReply* reply) const;
+  // The requests have one target. It takes their replies unless it returns an error.
+  [[nodiscard]] absl::Status Handle(absl::Span<Arrival* const> arrivals) const;
   [[nodiscard]] absl::StatusOr<raft_topics::KnownTopic> FindTopic(const std::string& name) const;
   [[nodiscard]] service::KeyRoutes RoutesOf(const raft_topics::KnownTopic& topic) const;
 

@@ -20,6 +20,7 @@
 #include "base/send_scope.h"
 #include "base/threads.h"
 #include "quorate/record.h"
+#include "quorum/flow/latency.h"
 #include "quorum/writes/write_session.h"
 #include "service/by_key/call_window.h"
 #include "service/by_key/router_inbox.h"
@@ -144,9 +145,10 @@ class KeyRouterImpl final : public KeyRouter {
   std::map<std::string, Topic> topics_;
   std::map<uint64_t, Open> open_;
   std::map<NodeId, Instant> heard_at_;
-  std::vector<PartitionPtr> writing_;  // their sessions may have writes
-  std::vector<PartitionPtr> due_;      // their sessions may have proposals to send
-  bool sends_later_ = false;
+  std::map<NodeId, quorum::Latency> latencies_;  // of the proposals
+  std::vector<PartitionPtr> writing_;            // their sessions may have writes
+  std::vector<PartitionPtr> due_;                // their sessions may have proposals to send
+  Instant sends_at_ = Instant::Infinite();
   uint64_t last_number_ = 0;
   bool is_sweeping_ = false;
 };
@@ -290,7 +292,7 @@ void KeyRouterImpl::SendWrites() {
   Instant next = Instant::Infinite();
   for (const PartitionPtr& partition : std::exchange(due_, {})) {
     quorum::WriteSession& session = partition->session;
-    const Instant busy_until = session.BusyUntil();
+    const Instant busy_until = session.BusyUntil(latencies_[partition->target.id].queueing());
     while (std::optional<quorum::SessionProposal> proposal = session.Next(now, now < busy_until)) {
       const Instant deadline = proposal->deadline;
       KeyCall given{.timeout = proposal->timeout};
@@ -302,9 +304,11 @@ void KeyRouterImpl::SendWrites() {
     MarkDue(partition);
     next = std::min(next, busy_until);
   }
-  if (next.is_infinite() || std::exchange(sends_later_, true)) return;
-  const auto send = [this] {
-    sends_later_ = false;
+  if (next >= sends_at_) return;
+  sends_at_ = next;
+  const auto send = [this, next] {
+    if (sends_at_ != next) return;
+    sends_at_ = Instant::Infinite();
     RouteArrivals();
   };
   inbox_->Post(send, next);
@@ -366,6 +370,7 @@ void KeyRouterImpl::Send(uint64_t number) {
   }
   call.repeat_at.reset();
   call.turn = partition.turn;
+  call.sent_at = now;
   ++call.unanswered;
   ++call.doubts;
   ++sent_;
@@ -422,6 +427,7 @@ void KeyRouterImpl::OnResponse(uint64_t number, int attempt, const Response& res
     partition.silent_since = partition.calls.size() > 1 ? std::optional(now) : std::nullopt;
   }
   if (is_latest && result.ok()) {
+    if (!call.given.is_query) latencies_[partition.target.id].Note(Now() - call.sent_at);
     partition.target.epoch = std::max(partition.target.epoch, result->epoch);
     partition.failing_since.reset();
     partition.last_error = absl::OkStatus();

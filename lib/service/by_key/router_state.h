@@ -92,6 +92,7 @@ struct OpenCall {
   std::shared_ptr<RoutedPartition> partition = {};       // null while the topic has no routes
   std::optional<quorum::SessionProposal> proposal = {};  // if it is set, `given` has only the timeout
   uint64_t turn = 0;                                     // of the attempt that is under way; 0 between attempts
+  Instant sent_at = {};                                  // likewise
   int attempts = 0;
   int unanswered = 0;
   int doubts = 0;  // the attempts that may take effect
