@@ -101,6 +101,8 @@ const std::vector<Mutant>& Mutants() {
       {"W-73", "a deposed leader passes its scheduled record on to its successor", "I-114"},
       {"W-74", "scheduled records follow each other without a pause", "I-114"},
       {"W-75", "a scheduled record is written before its time", "I-114"},
+      {"W-76", "a repetition in a shared proposal passes for a write that has just been applied", "I-113"},
+      {"W-77", "writes forget that their shared call may have applied them", "I-113"},
       {"F-D09", "a failed sync is taken for a success", ""},
       {"F-D09b", "a failed write counts as one that is on the disk", ""},
   };

@@ -15,7 +15,11 @@ ServiceCallers::ServiceCallers(TimerLedger* timers, uint64_t seed, bool sessions
 
 void ServiceCallers::Call(NodeId member, QuorumNode& node) {
   const uint64_t lot = random_.Below(clients_.size() + 1);
-  lot == clients_.size() ? WriteFenced(member, node) : WriteNumbered(clients_[lot], member, node);
+  if (lot == clients_.size()) return WriteFenced(member, node);
+  // The writes of a burst have one timeout, and so may share a proposal.
+  const absl::Duration timeout = DrawTimeout();
+  const uint64_t writes = random_.Below(4) == 0 ? 3 + random_.Below(4) : 1;
+  for (uint64_t i = 0; i < writes; ++i) WriteNumbered(clients_[(lot + i) % clients_.size()], member, node, timeout);
 }
 
 ServiceCallers::Command& ServiceCallers::NewCommand(absl::string_view kind) {
@@ -35,10 +39,10 @@ void ServiceCallers::WriteFenced(NodeId member, QuorumNode& node) {
   Command& command = NewCommand("fenced");
   command.epoch = epochs[random_.Below(epochs.size())];
   command.caller = member;
-  Send(command, member, node);
+  Send(command, member, node, DrawTimeout());
 }
 
-void ServiceCallers::WriteNumbered(Client& client, NodeId member, QuorumNode& node) {
+void ServiceCallers::WriteNumbered(Client& client, NodeId member, QuorumNode& node, absl::Duration timeout) {
   if (!client.session.has_value()) return OpenSession(client, node);
   // A client may miss a response, or give up on a command.
   const bool is_answered = client.command != nullptr && client.command->results.has_value();
@@ -50,7 +54,7 @@ void ServiceCallers::WriteNumbered(Client& client, NodeId member, QuorumNode& no
   } else {
     hooks_.count("numbered writes repeated");
   }
-  Send(*client.command, member, node);
+  Send(*client.command, member, node, timeout);
 }
 
 void ServiceCallers::OpenSession(Client& client, QuorumNode& node) {
@@ -63,10 +67,10 @@ void ServiceCallers::OpenSession(Client& client, QuorumNode& node) {
   });
 }
 
-void ServiceCallers::Send(Command& command, NodeId member, QuorumNode& node) {
+void ServiceCallers::Send(Command& command, NodeId member, QuorumNode& node, absl::Duration timeout) {
   ++open_calls_;
   ++command.attempts;
-  Proposal proposal{.records = {command.record}, .timeout = DrawTimeout()};
+  Proposal proposal{.records = {command.record}, .timeout = timeout};
   proposal.expected_epoch = command.epoch;
   proposal.id = command.id;
   node.Write(std::move(proposal), [this, &command, member](const absl::StatusOr<Proposed>& written) {

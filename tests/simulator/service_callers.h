@@ -37,7 +37,7 @@ class ServiceCallers {
   ServiceCallers(const ServiceCallers&) = delete;
   ServiceCallers& operator=(const ServiceCallers&) = delete;
 
-  // Makes one call of either kind.
+  // Makes one fenced write, or some numbered ones.
   void Call(NodeId member, QuorumNode& node);
 
   [[nodiscard]] int open_calls() const { return open_calls_; }
@@ -66,9 +66,9 @@ class ServiceCallers {
   Command& NewCommand(absl::string_view kind);
   absl::Duration DrawTimeout();
   void WriteFenced(NodeId member, QuorumNode& node);
-  void WriteNumbered(Client& client, NodeId member, QuorumNode& node);
+  void WriteNumbered(Client& client, NodeId member, QuorumNode& node, absl::Duration timeout);
   void OpenSession(Client& client, QuorumNode& node);
-  void Send(Command& command, NodeId member, QuorumNode& node);
+  void Send(Command& command, NodeId member, QuorumNode& node, absl::Duration timeout);
   void OnFailure(Command& command, const absl::Status& status);
   void OnSuccess(Command& command, NodeId member, const Proposed& written);
   void OnRecord(const CommittedRecord& record);

@@ -31,6 +31,10 @@ add_test(NAME host_simulator_last_eighth COMMAND quorate-host-sim --coordination
 set_tests_properties(host_simulator_coordination host_simulator_last_eighth PROPERTIES LABELS simulator)
 quorate_timeout("host_simulator_coordination;host_simulator_last_eighth" 600)
 
+add_test(NAME host_simulator_reads COMMAND quorate-host-sim --reads --first 1 --last 10 --twice)
+set_tests_properties(host_simulator_reads PROPERTIES LABELS simulator)
+quorate_timeout(host_simulator_reads 600)
+
 add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
 add_test(NAME host_simulator_slow_voter COMMAND quorate-host-sim --sick --first 7349)
 set_tests_properties(host_simulator_sick host_simulator_slow_voter PROPERTIES LABELS simulator)

@@ -206,7 +206,82 @@ void InjectOne(World& world) {
   }
 }
 
+// ---- Beside reads ----
+
+void KeepReading(World& world, int host, int group) {
+  world.After(world.Draw(absl::Milliseconds(200)), [&world, host, group] {
+    if (!world.clients_run) return;
+    world.ReadAt(host, group);
+    KeepReading(world, host, group);
+  });
+}
+
+// A deposed leader's read is stale only if a successor has finished a write.
+void WriteAtSuccessors(World& world, int deposed, int group, absl::Duration span) {
+  for (int quarter = 1; quarter < 4; ++quarter) {
+    world.After(span * quarter / 4, [&world, deposed, group] {
+      const std::optional<View> leader = world.LeaderOf(group);
+      if (leader.has_value() && leader->host != deposed) world.WriteAt(leader->host, group);
+    });
+  }
+}
+
+// The leader freezes with a question under way, and reads again before it sees any message.
+void FreezeReader(World& world, int host, int group, absl::Duration span) {
+  world.ReadAt(host, group);
+  world.RunFor(world.Draw(absl::Milliseconds(1)));
+  world.hosts[host].machine->Pause();
+  world.After(span, [&world, host, group] {
+    world.hosts[host].machine->Resume();
+    world.ReadAt(host, group);
+    world.network->Resumed(host);
+  });
+}
+
+void DelayMessages(World& world, int host, absl::Duration span) {
+  for (int other = 0; other < world.host_count(); ++other) {
+    if (world.random.Below(4) != 0) world.network->Clog(other, host, world.scheduler.now() + world.Draw(span));
+    if (world.random.Below(2) == 0) world.network->Clog(host, other, world.scheduler.now() + world.Draw(span));
+  }
+}
+
+void TroubleLeader(World& world, int host, int group) {
+  const absl::Duration span = world.Draw(absl::Seconds(4));
+  const int kind = Pick(world, 7);
+  world.Say(absl::StrCat("trouble ", kind, " for host ", host, " of group ", group, ": ", absl::FormatDuration(span)));
+  WriteAtSuccessors(world, host, group, span);
+  switch (kind) {
+    case 0:
+    case 1:
+      return FreezeReader(world, host, group, span);
+    case 2:
+      return DelayMessages(world, host, span);
+    case 3:
+      return Cut(world, host, span);
+    case 4:
+      world.network->BreakConnections(host);
+      return DelayMessages(world, host, span);
+    default:
+      Move(world, group);
+      if (world.random.Below(2) == 0) DelayMessages(world, host, span / 4);
+  }
+}
+
 }  // namespace
+
+void RunFaultsBesideReads(World& world, absl::Duration span) {
+  for (int host = 0; host < world.host_count(); ++host) {
+    for (int group = 0; group < world.group_count(); ++group) KeepReading(world, host, group);
+  }
+  for (const Instant end = world.scheduler.now() + span; world.scheduler.now() < end && world.failure.empty();) {
+    world.RunFor(world.Draw(absl::Seconds(4)));
+    const int group = Pick(world, world.group_count());
+    // A quiet group's followers sleep through the reads.
+    world.groups[group].is_quiet = world.random.Below(2) == 0;
+    const std::optional<View> leader = world.LeaderOf(group);
+    leader.has_value() && world.random.Below(5) != 0 ? TroubleLeader(world, leader->host, group) : InjectOne(world);
+  }
+}
 
 void RunFaults(World& world, absl::Duration span) {
   const absl::Duration longest_pause = absl::Seconds(1 << world.random.Below(4));

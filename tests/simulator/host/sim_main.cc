@@ -21,6 +21,17 @@ struct Verdict {
   uint64_t trace = 0;
 };
 
+Verdict Judge(World& world, const simulator::RunHooks& hooks, std::map<std::string, int64_t>* counts) {
+  for (const auto& [what, count] : world.counts) (*counts)[what] += count;
+  for (const char* name :
+       {"shared-log-freed", "segment-reused", "session-confirmed", "session-denied", "numbered-writes-shared"}) {
+    if (const auto mark = hooks.marks().find(name); mark != hooks.marks().end()) {
+      (*counts)[name] += static_cast<int64_t>(mark->second);
+    }
+  }
+  return {world.failure, world.scheduler.trace().value()};
+}
+
 template <bool kCoordinates>
 Verdict RunSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* counts) {
   simulator::RunHooks hooks(seed, /*buggify=*/seed % 2 == 0, bug);
@@ -28,13 +39,16 @@ Verdict RunSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<st
   RunFaults(world, absl::Seconds(60));
   hooks.StopBuggify();
   CheckRecovery(world);
-  for (const auto& [what, count] : world.counts) (*counts)[what] += count;
-  for (const char* name : {"shared-log-freed", "segment-reused"}) {
-    if (const auto mark = hooks.marks().find(name); mark != hooks.marks().end()) {
-      (*counts)[name] += static_cast<int64_t>(mark->second);
-    }
-  }
-  return {world.failure, world.scheduler.trace().value()};
+  return Judge(world, hooks, counts);
+}
+
+Verdict RunReadSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* counts) {
+  simulator::RunHooks hooks(seed, /*buggify=*/seed % 2 == 0, bug);
+  World world(seed, verbose, {.groups = 2});
+  RunFaultsBesideReads(world, absl::Seconds(30));
+  hooks.StopBuggify();
+  CheckCure(world);
+  return Judge(world, hooks, counts);
 }
 
 Verdict RunSickSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* counts) {
@@ -80,6 +94,8 @@ int FindSeededBugs() {
       {"Q-04", "the cleaner frees a vote without copying it"},
       {"Q-05", "the cleaner frees the batches of the last old block without copying them"},
       {"Q-06", "the cleaner frees a log's start without copying it"},
+      {"M-177", "a host confirms a session that its replica has left"},
+      {"M-177b", "a host's late answer counts for a later read"},
       {"W-72", "a new leader doesn't ask for its timers"},
   };
   int survivors = 0;
@@ -87,7 +103,7 @@ int FindSeededBugs() {
     std::map<std::string, int64_t> counts;
     std::string failure;
     uint64_t seed = 0;
-    const auto run = bug[0] == 'W' ? RunSeed<true> : RunSeed<false>;
+    const auto run = bug[0] == 'W' ? RunSeed<true> : bug[0] == 'M' ? RunReadSeed : RunSeed<false>;
     while (failure.empty() && seed < kSeedsPerBug) failure = run(++seed, bug, false, &counts).failure;
     if (!run(seed, "", false, &counts).failure.empty()) failure.clear();  // it fails without the bug too
     survivors += failure.empty() ? 1 : 0;
@@ -123,6 +139,7 @@ int main(int argc, char** argv) {
   bool verbose = false;
   bool mutants = false;
   bool coordination = false;
+  bool reads = false;
   bool sick = false;
   bool budgets = false;
   bool load = false;
@@ -137,6 +154,7 @@ int main(int argc, char** argv) {
   parser.Add("--twice", &twice, "checks that a seed repeats exactly");
   parser.Add("--verbose", &verbose, "prints the faults and the hosts' logs");
   parser.Add("--coordination", &coordination, "adds timers, and writes that name an epoch or an id");
+  parser.Add("--reads", &reads, "reads on all hosts, while leaders are deposed, delayed and moved");
   parser.Add("--sick", &sick, "runs one lasting ailment instead of random faults, and checks how the groups cope");
   parser.Add("--budgets", &budgets, "runs a scene with small disks and budgets instead, and checks each bound");
   parser.Add("--load", &load, "runs an overload or a slow state machine instead, and checks which writes succeed");
@@ -150,6 +168,7 @@ int main(int argc, char** argv) {
   namespace sim = quorate::multiraft::sim;
   auto run = budgets ? sim::RunBudgetSeed : sick ? sim::RunSickSeed : sim::RunSeed<false>;
   if (coordination) run = sim::RunSeed<true>;
+  if (reads) run = sim::RunReadSeed;
   if (load) run = sim::RunLoadSeed<false>;
   if (large_load) run = sim::RunLoadSeed<true>;
   if (uneven_load) run = sim::RunSceneSeed<sim::ShapeForUnevenLoad, sim::RunUnevenLoad>;

@@ -381,9 +381,22 @@ void World::Write(int group, absl::AnyInvocable<void(bool) &&> done, size_t padd
 }
 
 void World::Call(int group, std::string input, absl::AnyInvocable<void(bool) &&> done, size_t padding) {
+  const bool goes_anywhere = input == "read" || (writes_in_sessions && clients_run);
+  const int host = goes_anywhere ? static_cast<int>(random.Below(hosts.size())) : groups[group].leader_hint;
+  CallAt(host, group, std::move(input), std::move(done), padding);
+}
+
+void World::ReadAt(int host, int group) {
+  CallAt(host, group, "read", [](bool) {});
+}
+
+void World::WriteAt(int host, int group) {
+  CallAt(host, group, absl::StrCat("write ", ++last_value_), [](bool) {});
+}
+
+void World::CallAt(int host, int group, std::string input, absl::AnyInvocable<void(bool) &&> done, size_t padding) {
   SimGroup& target = groups[group];
   const auto any_host = [this] { return static_cast<int>(random.Below(hosts.size())); };
-  const int host = input == "read" || (writes_in_sessions && clients_run) ? any_host() : target.leader_hint;
   const auto replica = hosts[host].replicas.find(group);
   if (!Runs(host) || replica == hosts[host].replicas.end()) {
     target.leader_hint = any_host();

@@ -124,6 +124,10 @@ class World {
   // Writes once, and calls `done` with whether that succeeded.
   void Write(int group, absl::AnyInvocable<void(bool) &&> done, size_t padding = 0);
 
+  // One read or write at that host, for the check of linearizability.
+  void ReadAt(int host, int group);
+  void WriteAt(int host, int group);
+
   [[nodiscard]] bool Runs(int host) const;
   // The node of the group's present generation; null if there is none.
   [[nodiscard]] QuorumNode* NodeOf(int host, int group) const;
@@ -159,6 +163,7 @@ class World {
   void RunClient(int group);
   void RunServiceCallers(int group);
   void Call(int group, std::string input, absl::AnyInvocable<void(bool) &&> done, size_t padding = 0);
+  void CallAt(int host, int group, std::string input, absl::AnyInvocable<void(bool) &&> done, size_t padding = 0);
 
   const bool verbose_;
   const bool has_appliers_;
@@ -172,6 +177,8 @@ class World {
 
 // Injects faults for that long (sim_faults.cc).
 void RunFaults(World& world, absl::Duration span);
+// Likewise, while each host reads often. Most faults depose, delay or move a leader, which goes on reading.
+void RunFaultsBesideReads(World& world, absl::Duration span);
 // Ends all faults, and checks that the groups recover, sleep and wake (sim_checks.cc).
 void CheckRecovery(World& world);
 // A shorter form: the groups recover, take writes, and are linearizable.
