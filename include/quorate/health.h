@@ -64,7 +64,8 @@ struct HealthProblem {
 //
 // Blocks while it makes a few calls through `admin`.
 std::vector<HealthProblem> CheckHealth(AdminClient& admin);
-// The same, for all findings that are at least as severe as `least`.
+// The same, for all findings that are at least as severe as `least`. With notices, it can take 3 s longer just after a
+// node was retired, because it waits to see whether that node still follows the quorum.
 std::vector<HealthProblem> CheckHealth(AdminClient& admin, HealthSeverity least);
 
 }  // namespace quorate

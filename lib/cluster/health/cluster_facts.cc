@@ -49,13 +49,6 @@ void Count(absl::string_view topic, int32_t index, const PartitionInfo& partitio
   }
 }
 
-// Estimates the current time on the quorum leader's clock, as the latest fetch time that the leader has recorded.
-absl::Time LeadersNow(const QuorumDescription& quorum) {
-  absl::Time now = absl::InfinitePast();
-  for (const ReplicaStatus& voter : quorum.voters) now = std::max(now, voter.last_fetch);
-  return now;
-}
-
 std::string Cause(const absl::Status& status) { return ReadableText(status.message()); }
 
 std::string ShownBytes(int64_t bytes) {
@@ -489,6 +482,12 @@ DiskFacts::Space DiskFacts::space() const {
   if (free_bytes <= reserve_bytes) return Space::kFull;
   const int64_t margin = total_bytes > 0 ? total_bytes / 100 * kLowDiskPercent : reserve_bytes;
   return MayRefuse() || free_bytes - reserve_bytes < margin ? Space::kLow : Space::kEnough;
+}
+
+absl::Time LeadersNow(const QuorumDescription& leaders_view) {
+  absl::Time now = absl::InfinitePast();
+  for (const ReplicaStatus& voter : leaders_view.voters) now = std::max(now, voter.last_fetch);
+  return now;
 }
 
 bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica) {

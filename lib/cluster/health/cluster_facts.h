@@ -147,6 +147,9 @@ struct ClusterFacts {
   std::vector<NodeProblem> node_problems = {};
 };
 
+// Estimates the current time on the quorum leader's clock, as the latest fetch time that the leader has recorded.
+absl::Time LeadersNow(const QuorumDescription& leaders_view);
+
 // Returns true if `replica` hasn't fetched from the quorum's leader for a few seconds. IsSilent compares only
 // timestamps from the leader's clock, so clock skew doesn't matter.
 bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica);

@@ -198,6 +198,26 @@ def controller_outside_the_quorum(nodes: Nodes) -> None:
 
 
 @case
+def retired_dedicated_controller(nodes: Nodes) -> None:
+    """It has no registration, so only its fetches tell whether it still runs."""
+    nodes.settings[3] |= {"process.roles": "controller", "advertised.listeners": "",
+                          "listeners": f"CONTROLLER://127.0.0.1:{nodes.controller_ports[3]}"}
+    nodes.format(*IDS)
+    nodes.start(*IDS)
+    server = f"127.0.0.1:{nodes.broker_ports[1]}"
+    health = Health(nodes.program, "--bootstrap-server", server)
+    wait_until("the nodes run", lambda: all("ready after" in nodes.log(node) for node in IDS), PATIENCE_S)
+    health.await_passing()
+    others = ",".join(f"{node}@127.0.0.1:{nodes.controller_ports[node]}" for node in (1, 2))
+    wait_until("node 3 loses its vote",
+               lambda: attempt(nodes.program, "member", "set", others, "--bootstrap-server", server)[0] == 0)
+    health.await_problem("controller_not_voting", "node 3")
+    nodes.stop(3)
+    report = health.report()
+    require("controller_not_voting" not in report, report)
+
+
+@case
 def older_topic_with_one_copy(nodes: Nodes) -> None:
     """The topic stems from a level that doesn't record who chose its factor."""
     for node in IDS:
@@ -218,7 +238,8 @@ def retired_broker(nodes: Nodes) -> None:
     nodes.add_broker(4)
     nodes.stop(4)
     nodes.run(nodes.program, "cluster", "unregister", "--id", 4, "--bootstrap-server", nodes.servers)
-    health.await_end("controller_not_voting")
+    report = health.report()
+    require("controller_not_voting" not in report, report)
     health.await_passing()
 
 

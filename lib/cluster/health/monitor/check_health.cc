@@ -34,6 +34,9 @@ constexpr absl::Duration kFirstHeartbeatMax = absl::Seconds(1);
 constexpr absl::Duration kFirstHeartbeatPoll = absl::Milliseconds(100);
 // For all fenced nodes together, because most of them are down.
 constexpr absl::Duration kFencedSurveyMax = absl::Seconds(1);
+// An observer fetches again or counts as silent sooner, unless the leader's clock is set back.
+constexpr absl::Duration kNextFetchMax = absl::Seconds(5);
+constexpr absl::Duration kNextFetchPoll = absl::Milliseconds(100);
 
 // The reassignments, by topic and partition.
 using MovesUnderWay = std::map<std::pair<std::string, int32_t>, ReassignmentDescription>;
@@ -145,6 +148,41 @@ absl::Status AddApplicationFacts(AdminClient& admin, const ClusterDescription& c
                            : AddWaitingPartitions(*sender, topics, of_applications, &facts->partitions);
 }
 
+// The observers that look like controllers without a vote, because they have neither a seat nor a registration.
+std::vector<ReplicaKey> UnregisteredObservers(const QuorumDescription& quorum,
+                                              const std::vector<http::BrokerFacts>& brokers) {
+  std::vector<ReplicaKey> keys;
+  for (const ReplicaStatus& observer : quorum.observers) {
+    const NodeId id = observer.key.id;
+    const auto has_id = [id](const ReplicaStatus& voter) { return voter.key.id == id; };
+    const bool is_known = id >= metadata::kWorkerIdMin || std::ranges::any_of(quorum.voters, has_id) ||
+                          std::ranges::count(brokers, id, &http::BrokerFacts::id) > 0;
+    if (!is_known && !http::IsSilent(quorum, observer)) keys.push_back(observer.key);
+  }
+  return keys;
+}
+
+// A node that was just stopped and unregistered is such an observer until it counts as silent, and the remedy would
+// add it back. So this waits until each of them has fetched again, and drops those that fall silent instead.
+void DropStoppedObservers(AdminClient& admin, const std::vector<http::BrokerFacts>& brokers,
+                          QuorumDescription* quorum) {
+  std::vector<ReplicaKey> undecided = UnregisteredObservers(*quorum, brokers);
+  const absl::Time described_at = http::LeadersNow(*quorum);
+  const Instant until = SystemClock()->Now() + kNextFetchMax;
+  while (!undecided.empty() && SystemClock()->Now() < until) {
+    absl::SleepFor(kNextFetchPoll);
+    const absl::StatusOr<QuorumDescription> later = admin.DescribeQuorum();
+    if (!later.ok() || later->epoch != quorum->epoch) return;  // another leader's times aren't comparable
+    std::erase_if(undecided, [&](const ReplicaKey& key) {
+      const auto observer = std::ranges::find(later->observers, key, &ReplicaStatus::key);
+      if (observer != later->observers.end() && !http::IsSilent(*later, *observer))
+        return observer->last_fetch > described_at;
+      std::erase_if(quorum->observers, [&key](const ReplicaStatus& each) { return each.key == key; });
+      return true;
+    });
+  }
+}
+
 std::vector<HealthProblem> SurveyCluster(AdminClient& admin, HealthSeverity least) {
   http::ClusterFacts facts;
   const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
@@ -184,6 +222,8 @@ std::vector<HealthProblem> SurveyCluster(AdminClient& admin, HealthSeverity leas
   const auto has_sole_replica = [&unreplicated](const std::string& topic) { return unreplicated.contains(topic); };
   answered.Update(node::SurveyBrokers(admin, has_sole_replica, &facts));
   if (is_quorate || !facts.leader.ok()) answered.Update(node::SurveyControllers(admin, &facts));
+  if (least == HealthSeverity::kNotice && facts.lists_all_brokers && facts.quorum.has_value())
+    DropStoppedObservers(admin, facts.brokers, &*facts.quorum);
   facts.now = SystemClock()->WallNow();
   std::vector<HealthProblem> problems = http::FindProblems(facts, least);
   // An error usually explains the missing answer. Without one, the answer may have held an error.
