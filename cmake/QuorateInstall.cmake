@@ -38,7 +38,7 @@ set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 install(EXPORT quorateTargets NAMESPACE quorate:: DESTINATION ${package_dir} COMPONENT development)
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/quorateConfig.cmake.in
   ${PROJECT_BINARY_DIR}/quorateConfig.cmake INSTALL_DESTINATION ${package_dir})
-# 1.x keeps the API of every earlier release, 0.x included. SameMajorVersion would refuse find_package(quorate 0.4).
+# Most programs of earlier releases still compile. SameMajorVersion would refuse find_package(quorate 1.1).
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/quorateConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/quorateConfig.cmake ${PROJECT_BINARY_DIR}/quorateConfigVersion.cmake
   ${PROJECT_SOURCE_DIR}/cmake/QuorateDependencies.cmake DESTINATION ${package_dir} COMPONENT development)

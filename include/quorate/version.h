@@ -11,10 +11,10 @@
 
 #include "quorate/language.h"
 
-#define QUORATE_VERSION_MAJOR 1
-#define QUORATE_VERSION_MINOR 1
+#define QUORATE_VERSION_MAJOR 2
+#define QUORATE_VERSION_MINOR 0
 #define QUORATE_VERSION_PATCH 0
-#define QUORATE_VERSION_STRING "1.1.0"
+#define QUORATE_VERSION_STRING "2.0.0"
 
 #define QUORATE_VERSION_AT_LEAST(major, minor, patch)                   \
   (QUORATE_VERSION_MAJOR != (major)   ? QUORATE_VERSION_MAJOR > (major) \

@@ -37,10 +37,10 @@ class Package(unittest.TestCase):
             find_package(quorate ${WANTED} REQUIRED COMPONENTS quorum)
         """)
         package = f"-Dquorate_DIR={next(PREFIX.glob('lib*/**/cmake/quorate'))}"
-        for wanted in ("0.1", "0.4", "0.5", "1.0", "1.1"):
+        for wanted in ("0.1", "0.4", "0.5", "1.0", "1.1", "2.0"):
             with self.subTest(wanted):
                 project.configure(package, f"-DWANTED={wanted}")
-        self.assertIn("requested version", project.configure(package, "-DWANTED=2.0", fails=True))
+        self.assertIn("requested version", project.configure(package, "-DWANTED=3.0", fails=True))
 
 
 if __name__ == "__main__":
