@@ -231,6 +231,7 @@ constexpr ProblemKind kOfQuorums[] = {
     {"migration_failed", kError, kNothing,
      "Roll out a program with another text for that migration. If the data were the cause, correct them first."},
     {"migration_blocked", kWarning, kNothing, "Remove that cause, or hold the migration with migrations_max"},
+    {"migration_held", kNotice, kNothing, "Once you need no rollback, restart it without migrations_max"},
     {"timer_failing", kError, kNothing,
      "Remove that cause: correct the program or the clock, or finish the upgrade. The timers then go on by themselves"},
     {"readers_hang", kWarning, kNothing, "Bound the work of deferred queries"},
@@ -291,8 +292,9 @@ constexpr NamesOnNode kNamesOnNode[] = {
 };
 // No release has reported these under another name.
 constexpr absl::string_view kSameOnNode[] = {
-    "clock_wrong",   "stopping",          "replicas_copying", "host_down",       "draining",        "overloaded",
-    "log_unbounded", "migration_blocked", "migration_failed", "releases_differ", "settings_differ", "peer_too_old"};
+    "clock_wrong",     "stopping",        "replicas_copying",  "host_down",        "draining",
+    "overloaded",      "log_unbounded",   "migration_blocked", "migration_failed", "migration_held",
+    "releases_differ", "settings_differ", "peer_too_old"};
 
 constexpr absl::string_view kOfOwnCopies[] = {"replica_behind", "raft_replica_failed", "raft_replica_hangs"};
 constexpr absl::string_view kSharedByNodes[] = {

@@ -310,6 +310,21 @@ TEST_CASE("M-241: a migration waits for every voter, and ends the time for a rol
   CHECK(cluster.Compare().AllAgree());
 }
 
+TEST_CASE("A member that holds a migration says so, whether it leads or not", "[quorum][releases]") {
+  const int holder = GENERATE(1, 2, 3);
+  ReleasesCluster cluster({.migrations = {"100"}, .migrations_max = 1});
+  REQUIRE(cluster.LaterSum() == 100);
+  CHECK_FALSE(cluster.Reports(holder, "migration_held"));
+  for (const int id : {1, 2, 3})
+    cluster.Roll({.migrations = {"100", "200"}, .migrations_max = id == holder ? 1 : INT32_MAX}, {id});
+  CHECK(cluster.LaterSum() == 100);
+  for (const int id : {1, 2, 3}) CHECK(cluster.Reports(id, "migration_held") == (id == holder));
+  CHECK(cluster.CountLogged(holder, absl::StrCat("node ", holder, " holds migration 2")) > 0);
+  cluster.Roll({{"100", "200"}}, {holder});
+  CHECK(cluster.LaterSum() == 300);
+  CHECK_FALSE(cluster.Reports(holder, "migration_held"));
+}
+
 TEST_CASE("A voter that lacks the room holds a migration until it has it", "[quorum][releases]") {
   const int cramped = GENERATE(1, 2, 3);
   bool has_room = false;

@@ -439,6 +439,12 @@ void VoterPrograms::ReportProblems() {
   } else {
     problems.Clear("migration_blocked");
   }
+  if (next() > LastWanted() && next() <= program_->migrations()) {
+    problems.Raise(MakeProblem("migration_held",
+                               absl::StrCat("node ", self, " holds migration ", next(), " with migrations_max")));
+  } else {
+    problems.Clear("migration_held");
+  }
   const auto other = std::ranges::find_if(answers_, [this](const auto& entry) {
     return !entry.second.release.empty() && entry.second.release != program_->release();
   });
