@@ -12,6 +12,7 @@
 #include "base/voter_check.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/context/full_disk_text.h"
 #include "quorum/context/no_leader_text.h"
 #include "quorum/flow/write_window.h"
 #include "quorum/state/digest_orders.h"
@@ -535,7 +536,7 @@ void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
 
 void Calls::OnTime(Instant now) {
   proposals_.Expire(now, kEndsPerTurn);
-  reads_.Expire(now, kEndsPerTurn);
+  if (now >= reads_.NextDeadline()) reads_.Expire(now, kEndsPerTurn, FullDiskText(context_));
 }
 
 Instant Calls::NextDeadline() const {

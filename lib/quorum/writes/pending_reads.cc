@@ -85,17 +85,18 @@ bool PendingReads::CompleteUpTo(Offset applied_end, size_t most) {
   return false;
 }
 
-void PendingReads::Expire(Instant now, size_t most) {
+void PendingReads::Expire(Instant now, size_t most, absl::string_view suffix) {
   if (by_deadline_.empty() || by_deadline_.begin()->first > now) return;
   StatusDetail detail;
   detail.reason = Reason::kDeadlineExceeded;
   detail.outcome = Outcome::kNotApplied;
   detail.leader = LeaderHintFrom(last_refusal_);
   const absl::Status late = MakeError(
-      detail, last_refusal_.ok() ? "the read's deadline passed before a majority of the voters confirmed it"
-                                 : absl::StrCat("the read's deadline passed; last error: ", last_refusal_.message()));
-  const absl::Status unapplied =
-      MakeError(detail, "the read's deadline passed before the state machine of this node had caught up");
+      detail, last_refusal_.ok()
+                  ? absl::StrCat("the read's deadline passed before a majority of the voters confirmed it", suffix)
+                  : absl::StrCat("the read's deadline passed; last error: ", last_refusal_.message(), suffix));
+  const absl::Status unapplied = MakeError(
+      detail, absl::StrCat("the read's deadline passed before the state machine of this node had caught up", suffix));
   for (; most > 0 && !by_deadline_.empty() && by_deadline_.begin()->first <= now; --most) {
     const auto read = reads_.find(by_deadline_.begin()->second);
     by_deadline_.erase(by_deadline_.begin());

@@ -67,8 +67,9 @@ class PendingReads {
   // ---- Completing. Each call completes at most `most` reads. A bool result says whether more remain. ----
   // Completes the reads whose confirmed offset is at most `applied_end`.
   bool CompleteUpTo(Offset applied_end, size_t most = SIZE_MAX);
-  // Fails the overdue reads with kDeadlineExceeded. The message includes the error of the last refused probe.
-  void Expire(Instant now, size_t most = SIZE_MAX);
+  // Fails the overdue reads with kDeadlineExceeded. The message includes the error of the last refused probe, and
+  // ends with `suffix`.
+  void Expire(Instant now, size_t most = SIZE_MAX, absl::string_view suffix = "");
   // Marks all current reads as failed; FinishSome completes them.
   void FailAll(const absl::Status& why);
   bool FinishSome(size_t most);

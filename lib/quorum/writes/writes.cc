@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/restated.h"
 #include "quorate/status.h"
+#include "quorum/context/full_disk_text.h"
 #include "quorum/state/gathering.h"
 #include "quorum/state/refusals.h"
 #include "quorum/writes/propose_codec.h"
@@ -105,6 +107,9 @@ void Writes::Complete() {
   for (auto& [write, result] : ended) {
     bytes += write.bytes;
     HeedRefusal(&result);
+    if (result.ok() || ReasonOf(result.status()) != Reason::kDeadlineExceeded) continue;
+    if (const absl::string_view cause = FullDiskText(context_); !cause.empty())
+      result = Restated(result.status(), OutcomeOf(result.status()), "", cause);
   }
   count_ -= ended.size();
   bytes_ -= bytes;
