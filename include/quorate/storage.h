@@ -165,6 +165,8 @@ class SnapshotReader {
   [[nodiscard]] virtual uint64_t size() const = 0;
   // `length` bytes at `position` into `out` (replaced); fewer only at the end of the file.
   virtual absl::Status ReadAt(uint64_t position, size_t length, std::string* out) = 0;
+  // A hint that the next reads look for damage, and so should come from the device and not from a cache.
+  virtual void DropCache() {}
 };
 
 class SnapshotStore {

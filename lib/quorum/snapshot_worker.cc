@@ -280,6 +280,8 @@ void SnapshotWorker::Check(LogPosition id, Done<absl::Status> done, absl::Durati
       }
       std::move(done)(std::move(found));
     };
+    // The page cache would hide damage on the device. If the file doesn't open, ReadBack says why.
+    if (const auto reader = store_->OpenReader(id); reader.ok()) (*reader)->DropCache();
     const auto known = verified_.find(id);
     ReadBack(known == verified_.end() ? SnapshotInfo{id, 0, 0} : known->second, std::move(judge), pause);
   });

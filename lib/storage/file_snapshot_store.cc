@@ -15,6 +15,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
 #include "base/hard_links.h"
+#include "base/platform.h"
 #include "quorate/file_system.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -287,6 +288,9 @@ class FileReader final : public SnapshotReader {
   [[nodiscard]] uint64_t size() const override { return size_; }
   absl::Status ReadAt(uint64_t position, size_t length, std::string* out) override {
     return file_->ReadAt(position, length, out);
+  }
+  void DropCache() override {
+    if (file_->descriptor() >= 0) platform::DropCachedPages(file_->descriptor(), size_);
   }
 
  private:

@@ -9,10 +9,14 @@
 #include "base/file_errors.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
+#include "quorate/system.h"
 #include "quorate/testing/manual_executor.h"
 #include "quorum/state/snapshots/backup_files.h"
+#include "storage/layout.h"
 #include "storage/snapshot_format.h"
 #include "support/catch.h"
+#include "support/page_cache.h"
+#include "support/temp_dir.h"
 #include "testing/sim_file_system.h"
 
 namespace quorate::quorum {
@@ -67,15 +71,17 @@ std::string FileOf(int mebibytes) {
 
 class Bench {
  public:
-  Bench() {
+  // Without `disk`, it uses `files`.
+  explicit Bench(FileSystem* disk = nullptr, const std::string& path = "/data") {
+    if (disk == nullptr) disk = &files;
     DirectoryIdentity identity;
     identity.cluster_id = kCluster;
     identity.node_id = NodeId(1);
     identity.directory_id = DirectoryId(Uuid(5, 1));
-    REQUIRE(FormatDirectory(&files, "/data", identity).ok());
+    REQUIRE(FormatDirectory(disk, path, identity).ok());
     FileStorageOptions storage;
-    storage.path = "/data";
-    storage.files = &files;
+    storage.path = path;
+    storage.files = disk;
     storage.executors = &executors_;
     storage.clock = &clock;
     directory_ = *DataDirectory::Open(std::move(storage));
@@ -244,6 +250,28 @@ TEST_CASE("a snapshot is read once there are descriptors again (F-P09)", "[quoru
   bench.files.SetHook(nullptr);
   bench.executor.RunFor(absl::Seconds(1));
   CHECK(results == std::vector<absl::Status>(2));
+}
+
+TEST_CASE("a check reads the snapshot from the device", "[quorum][snapshot]") {
+  constexpr int kMebibytes = 32;
+  constexpr off_t kBeyondReadAhead = (kMebibytes - 1) * kMebibyte;
+  const testing::TempDir root;
+  Bench bench(PosixFileSystem(), root.path());
+  bench.Write(kMebibytes);
+  bench.executor.RunUntilIdle();
+  REQUIRE(bench.written.value().ok());
+  const std::string path = root / storage::SnapshotName(kAt);
+  if (testing::IsPageCached(path, kBeyondReadAhead, /*drops=*/true)) return;  // this file system lives in memory
+  std::string byte;
+  REQUIRE(PosixFileSystem()->Open(path, OpenMode::kRead).value()->ReadAt(kBeyondReadAhead, 1, &byte).ok());
+  REQUIRE(testing::IsPageCached(path, kBeyondReadAhead, /*drops=*/false));
+  std::optional<absl::Status> checked;
+  bench.worker->Check(
+      kAt, [&](absl::Status status) { checked = std::move(status); }, /*pause=*/absl::Seconds(1));
+  bench.executor.RunUntilIdle();  // the first slice
+  CHECK_FALSE(testing::IsPageCached(path, kBeyondReadAhead, /*drops=*/false));
+  bench.executor.RunFor(absl::Minutes(1));
+  CHECK(checked == absl::OkStatus());
 }
 
 TEST_CASE("a bad received file is removed when it is alone", "[quorum][snapshot]") {

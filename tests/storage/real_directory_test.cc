@@ -1,7 +1,5 @@
 // Tests data directories on a real file system. A data directory must keep working when the application changes its
 // working directory. The application may also destroy the log, election and snapshot stores in any order.
-#include <fcntl.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,6 +13,7 @@
 #include "storage/fixtures.h"
 #include "storage/segment_mask.h"
 #include "support/catch.h"
+#include "support/page_cache.h"
 #include "support/temp_dir.h"
 
 namespace quorate::storage {
@@ -200,18 +199,6 @@ TEST_CASE("each store reports the cluster and the replica that own its directory
   CHECK(directory->MakeSnapshotStore()->owner() == owner);
 }
 
-// Whether the page cache has the page at `position`. With `drops`, it is asked to forget the file first.
-bool IsPageCached(const std::string& path, off_t position, bool drops) {
-  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (drops) ::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
-  void* const page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file, position);
-  unsigned char state = 0;
-  CHECK(::mincore(page, 1, &state) == 0);
-  ::munmap(page, 1);
-  ::close(file);
-  return (state & 1) != 0;
-}
-
 TEST_CASE("The scrubber reads a segment from the device", "[storage]") {
   constexpr off_t kBeyondReadAhead = 3 << 20;
   const testing::TempDir root;
@@ -225,12 +212,12 @@ TEST_CASE("The scrubber reads a segment from the device", "[storage]") {
   log->Append(std::move(batches), [&](const absl::StatusOr<Offset>& end) { appended.set_value(end.status()); });
   REQUIRE(appended.get_future().get().ok());
   const std::string path = root / SegmentName(Offset(0));
-  if (IsPageCached(path, kBeyondReadAhead, /*drops=*/true)) return;  // this file system lives in memory
+  if (testing::IsPageCached(path, kBeyondReadAhead, /*drops=*/true)) return;  // this file system lives in memory
   REQUIRE(ReadFile(PosixFileSystem(), path, 64u << 20).ok());
-  REQUIRE(IsPageCached(path, kBeyondReadAhead, /*drops=*/false));
+  REQUIRE(testing::IsPageCached(path, kBeyondReadAhead, /*drops=*/false));
   log->repair()->Scrub(Offset(0), 1, [&](const absl::StatusOr<ScrubStep>& step) { scrubbed.set_value(step.status()); });
   REQUIRE(scrubbed.get_future().get().ok());
-  CHECK_FALSE(IsPageCached(path, kBeyondReadAhead, /*drops=*/false));
+  CHECK_FALSE(testing::IsPageCached(path, kBeyondReadAhead, /*drops=*/false));
 }
 
 }  // namespace

@@ -62,6 +62,8 @@ class SparingFiles::Handle final : public File {
     return used.ok() ? size : used;
   }
   absl::Status TryLock() override { return absl::UnimplementedError("a file without a descriptor can't be locked"); }
+  // A counted handle's file never changes, so this needs no lock.
+  [[nodiscard]] int descriptor() const override { return is_counted_ ? file_->descriptor() : -1; }
   void CopyOnWrite(const std::string& /*path*/) override { is_unshared_ = true; }
 
  private:
