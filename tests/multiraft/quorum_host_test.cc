@@ -12,6 +12,7 @@
 
 #include "absl/strings/match.h"
 #include "base/problem_list.h"
+#include "multiraft/budgets/sparing_files.h"
 #include "multiraft/register.h"
 #include "quorate/blocking.h"
 #include "quorate/status.h"
@@ -113,7 +114,7 @@ class Hosts {
     settings.host.cluster_name = "hosts";
     settings.host.members = Members(std::max(3, id));
     settings.host.id = NodeId(id);
-    settings.host.storage = {.path = PathOf(id), .segment_bytes = 1u << 20};
+    settings.host.storage = {.path = PathOf(id), .segment_bytes = 1u << 20, .files = settings.host.storage.files};
     settings.host.host_timeout = absl::Seconds(2);
     running[id] = std::make_unique<Application>(settings);
   }
@@ -291,6 +292,40 @@ TEST_CASE("A host with a new disk gets its groups back, from logs, snapshots and
   hosts.Start(3);
   if (GENERATE(false, true)) hosts.Create(0, 3);  // harmless while the voters are the same
   for (int group = 0; group < 3; ++group) CHECK(Soon([&] { return hosts.Has(3, group, "b"); }));
+}
+
+TEST_CASE("A snapshot's file shows the descriptor that it keeps, so a scrub can drop its pages", "[multiraft]") {
+  const testing::TempDir root;
+  SparingFiles files(PosixFileSystem(), /*descriptors=*/1);
+  const std::unique_ptr<File> kept = files.Open(root / "kept", OpenMode::kCreate).value();
+  CHECK(kept->descriptor() >= 0);
+  CHECK(files.Open(root / "further", OpenMode::kCreate).value()->descriptor() == -1);
+}
+
+TEST_CASE("The timeouts of a host that takes no records name its disk", "[multiraft]") {
+  testing::SimFileSystem files(1);
+  Hosts hosts(0);
+  Application::Settings cramped;
+  cramped.host.storage.files = &files;
+  cramped.host.disk_reserve_bytes = 64u << 20;
+  hosts.running.erase(3);
+  hosts.Start(3, cramped);
+  hosts.Create(0, 1);
+  hosts.Write(0, "a");
+  REQUIRE(Soon([&] { return hosts.Has(3, 0, "a"); }));
+  files.SetQuotaBytes(16u << 20);
+  const auto replica = hosts.running.at(3)->Find(Shard(0));
+  const auto names_disk = [](const absl::Status& error) {
+    return ReasonOf(error) == Reason::kDeadlineExceeded && absl::StrContains(error.message(), "disk is too full");
+  };
+  constexpr absl::Duration kTimeout = absl::Milliseconds(300);
+  CHECK(Soon([&] { return names_disk(replica->node->Write("write b", {.timeout = kTimeout}).status()); }));
+  hosts.Write(0, "c");
+  CHECK(Soon([&] {
+    return names_disk(Await<absl::StatusOr<Offset>>([&](auto done) {
+                        replica->node->ReadBarrier(kTimeout, std::move(done));
+                      }).status());
+  }));
 }
 
 TEST_CASE("A host's groups share its readers, and lose their views at its reserve and at its stop", "[readers]") {
