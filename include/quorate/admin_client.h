@@ -405,6 +405,9 @@ struct PlacementDescription {
   std::map<PartitionName, NodeId> failing = {};
   // The nodes that take only the topics that they declare.
   std::map<NodeId, std::vector<std::string>> declared_topics = {};
+  // The pinned partitions, each with the nodes that the operator has named. At most 10,000, and none from a controller
+  // before release 2.0.
+  std::map<PartitionName, std::vector<NodeId>> pins = {};
 };
 
 struct AdminClientOptions {

@@ -19,6 +19,13 @@ absl::StatusOr<wire::DescribePlacementResponse> DescribePlacement(const wire::De
   const metadata::PlacementSection& placement = metadata::PlacementOf(image);
   wire::DescribePlacementResponse response;
   response.pinned = static_cast<int32_t>(placement.pins().size());
+  placement.pins().ForEach([&](const PartitionId& id, const metadata::PinRecord& pin) {
+    auto& listed = response.pins.emplace_back();
+    listed.topic = std::string(image.FindTopic(id.topic)->name);
+    listed.partition = id.partition;
+    for (const NodeId node : pin.nodes) listed.broker_ids.push_back(node.value());
+    return response.pins.size() < kListedMax;
+  });
   placement.refusals().ForEach([&](const PartitionId& id, const metadata::RefusalsRecord& refusals) {
     if (!metadata::KeepsFailing(image, refusals)) return true;
     auto& failing = response.failing.emplace_back();

@@ -131,6 +131,7 @@ absl::Status ReadApplicationPlacement(AdminClient& admin, ClusterPlacement* plac
   const absl::StatusOr<PlacementDescription> described = admin.DescribePlacement();
   if (!described.ok()) return IsTooOld(described.status()) ? absl::OkStatus() : described.status();
   placement->pinned = described->pinned;
+  placement->pins = described->pins;
   for (Layout::Broker& broker : placement->layout.brokers) {
     const auto declared = described->declared_topics.find(broker.id);
     if (declared != described->declared_topics.end()) broker.declared_topics = declared->second;

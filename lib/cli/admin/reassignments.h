@@ -30,6 +30,7 @@ struct ClusterPlacement {
   std::map<PartitionName, ReassignmentDescription> ongoing;
   // PlacementDescription::pinned; nullopt without an application's topic, and in an older cluster.
   std::optional<int32_t> pinned = {};
+  ReplicaAssignments pins = {};  // PlacementDescription::pins
 };
 
 // Whether a call has failed because the cluster doesn't have it yet.

@@ -535,6 +535,8 @@ int Rebalance(const MoveArgs& args, AdminClient& admin, const Context& context) 
   if (const std::optional<int32_t> pinned = mover.placement().pinned) {
     if (*pinned > 0)
       mover.Say(absl::StrCat(args.options.dry_run ? "Would unpin " : "Unpinning ", *pinned, " partition(s)."));
+    for (const auto& [name, nodes] : mover.placement().pins)
+      mover.Say(absl::StrCat("  ", ReadableText(TopicAndIndex(name)), " is pinned to ", JoinIds(nodes)));
     const absl::StatusOr<int32_t> moved = args.options.dry_run ? absl::StatusOr<int32_t>(0) : admin.RebalanceOwners();
     if (!moved.ok()) return Fail(context, moved.status());
     if (*moved > 0) mover.Say(absl::StrCat("Gave ", *moved, " partition(s) another owner."));

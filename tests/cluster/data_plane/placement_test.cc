@@ -11,6 +11,7 @@ TEST_CASE("An admin client ends pins, and sees a partition that every node resig
   RequireOk(planes->CreateTopic({"jobs", -1, -1, {first, first, first}, Jobs(3, kShortLease).configs}));
   const std::unique_ptr<AdminClient> admin = planes.Admin();
   CHECK(admin->DescribePlacement().value_or(PlacementDescription()).pinned == 3);
+  CHECK(admin->DescribePlacement().value_or(PlacementDescription()).pins[{"jobs", 2}] == first);
   REQUIRE(Soon([&] { return admin->RebalanceOwners().ok() && planes.Shares() == std::vector{1, 1, 1}; }));
 
   CHECK(Soon([&] {

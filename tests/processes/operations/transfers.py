@@ -117,6 +117,8 @@ def check_pinned_leaders(bank: Bank) -> None:
     """The balancer gives a newcomer a partition anyway, but would never give all of them to one instance."""
     for first in IDS[:2]:
         pin(bank, list(bank.leaders()), [first, *(other for other in IDS if other != first)])
+    plan = bank.run(bank.program, "cluster", "rebalance", "--dry-run", "--bootstrap-server", bank.servers)
+    require(f"accounts-0 is pinned to {IDS[1]}," in plan, plan)
     wait_until("the pins end", lambda: bank.passes("cluster", "rebalance"))
 
 

@@ -137,6 +137,10 @@ class KafkaAdminClient final : public Recognizable<KafkaAdminClient, AdminClient
     PlacementDescription placement{response->pinned};
     for (const auto& one : response->failing) placement.failing[{one.topic, one.partition}] = NodeId(one.broker_id);
     for (const auto& host : response->hosts) placement.declared_topics[NodeId(host.broker_id)] = host.topics;
+    for (const auto& pin : response->pins) {
+      std::vector<NodeId>& nodes = placement.pins[{pin.topic, pin.partition}];
+      for (const int32_t id : pin.broker_ids) nodes.emplace_back(id);
+    }
     return placement;
   }
   Results<PartitionName> ConfirmElections(const std::optional<std::vector<PartitionName>>& partitions) override {
