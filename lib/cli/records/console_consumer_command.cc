@@ -27,6 +27,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/output.h"
 #include "cli/common/signals.h"
+#include "cli/records/fetch_waker.h"
 #include "cli/records/kafka_client.h"
 #include "cli/records/record_text.h"
 #include "quorate/environment.h"
@@ -91,6 +92,7 @@ class RecordSource {
   // record.
   std::map<std::pair<std::string, int32_t>, int64_t> starts_;
   Instant next_check_;
+  FetchWaker waker_;
 };
 
 // The timeout for a metadata refresh is short, because the command handles no records or signals during a refresh.
@@ -249,13 +251,15 @@ absl::Status RecordSource::Start(const std::string& name, int32_t partitions, bo
 }
 
 RdOwned<rd_kafka_message_t> RecordSource::Next(absl::Duration timeout) {
-  if (queue_ == nullptr) return RdOwned<rd_kafka_message_t>(rd_kafka_consumer_poll(client_->handle(), Millis(timeout)));
   // The check doesn't wait for a pause in the records, because a busy topic has none.
-  if (const Instant now = context_.clock->Now(); now >= next_check_) {
+  if (const Instant now = context_.clock->Now(); queue_ != nullptr && now >= next_check_) {
     next_check_ = now + kFailedCheckInterval;  // a successful check sets its own interval
     if (absl::Status started = StartNewPartitions(false); !started.ok()) Warn(context_, started.message());
   }
-  return RdOwned<rd_kafka_message_t>(rd_kafka_consume_queue(queue_.get(), Millis(timeout)));
+  RdOwned<rd_kafka_message_t> message(queue_ == nullptr ? rd_kafka_consumer_poll(client_->handle(), Millis(timeout))
+                                                        : rd_kafka_consume_queue(queue_.get(), Millis(timeout)));
+  waker_.Note(client_->handle(), message.get());
+  return message;
 }
 
 constexpr size_t kOutputBytes = 64 << 10;  // output is written once this much is buffered
@@ -557,9 +561,6 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   KafkaDefaults defaults = {{"client.id", "console-consumer"},
                             {"isolation.level", "read_committed"},
                             {"auto.offset.reset", args.from_beginning ? "earliest" : "latest"}};
-  // librdkafka fetches nothing for a second once its queue is full, and its default of 100,000 small records is printed
-  // in a tenth of that. Its limit of 64 MiB of values still holds.
-  defaults.emplace_back("queued.min.messages", "1000000");
   if (!selection.group.empty()) {
     defaults.emplace_back("group.id", selection.group);
     defaults.emplace_back("enable.auto.offset.store", "false");  // RecordSource::StoreOffsets stores the offsets
