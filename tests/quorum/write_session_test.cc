@@ -107,8 +107,8 @@ TEST_CASE_METHOD(Written, "A small proposal waits for the one before it only whi
   Burst(4000);
   Latency far;
   Latency crowded;
-  for (const int millis : {150, 150, 900, 150}) far.Note(absl::Milliseconds(millis));
-  for (const int millis : {1, 11, 21}) crowded.Note(absl::Milliseconds(millis));
+  for (const int millis : {150, 150, 900, 150}) far.Note(now, now + absl::Milliseconds(millis));
+  for (const int millis : {1, 11, 21}) crowded.Note(now, now + absl::Milliseconds(millis));
   Add("1");
   CHECK(session.BusyUntil(crowded.queueing()) <= now);
   Next();
@@ -118,6 +118,20 @@ TEST_CASE_METHOD(Written, "A small proposal waits for the one before it only whi
   CHECK(session.BusyUntil(absl::Seconds(2)) == now + absl::Milliseconds(100));
   for (int i = 0; i < 16; ++i) Add("3");
   CHECK(session.BusyUntil(crowded.queueing()) <= now);
+}
+
+TEST_CASE("A way that has become longer soon stops passing for a queue", "[quorum]") {
+  Latency latency;
+  Instant now = Instant() + absl::Hours(1);
+  const auto call = [&](absl::Duration took) {
+    latency.Note(now, now + took);
+    now = now + took;
+  };
+  call(absl::Milliseconds(1));
+  for (int i = 0; i < 2; ++i) call(absl::Milliseconds(100));
+  CHECK(latency.queueing() == absl::Milliseconds(99));
+  for (const Instant end = now + 2 * Latency::kPeriod; now < end;) call(absl::Milliseconds(100));
+  CHECK(latency.queueing() == absl::ZeroDuration());
 }
 
 TEST_CASE_METHOD(Written, "A plain session gathers nothing", "[quorum]") {

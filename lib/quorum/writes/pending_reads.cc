@@ -44,7 +44,7 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset, Instant now) {
   if (found == probes_.end()) return;
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
-  latency_.Note(now - found->began);
+  latency_.Note(found->began, now);
   probe_distance_ = std::max(kProbeDistanceMin, latency_.least() / kProbesPerRoundTrip + latency_.queueing());
   probes_.erase(found);
   // A confirmation says that all reads with ids up to `up_to` may complete once the log is applied up to `offset`. So

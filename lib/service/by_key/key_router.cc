@@ -427,7 +427,7 @@ void KeyRouterImpl::OnResponse(uint64_t number, int attempt, const Response& res
     partition.silent_since = partition.calls.size() > 1 ? std::optional(now) : std::nullopt;
   }
   if (is_latest && result.ok()) {
-    if (!call.given.is_query) latencies_[partition.target.id].Note(Now() - call.sent_at);
+    if (!call.given.is_query) latencies_[partition.target.id].Note(call.sent_at, Now());
     partition.target.epoch = std::max(partition.target.epoch, result->epoch);
     partition.failing_since.reset();
     partition.last_error = absl::OkStatus();
