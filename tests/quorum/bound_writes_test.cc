@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/state/digest_orders.h"
@@ -179,6 +180,22 @@ TEST_CASE("M-115: writes with ids that share a proposal each get their own resul
   for (const auto& [write, verdict] : writes) CHECK(Verdict(cluster.Finish(write)) == verdict);
   CHECK(validations_of_ten == (has_invalid ? 2 : 1));  // it shared the refused call, and then went alone
   cluster.CheckSums(1111);
+}
+
+TEST_CASE("Writes with ids keep their large results, although the sum exceeds a message", "[quorum][bound]") {
+  BoundCluster cluster;
+  const SessionId session = cluster.OpenSession(1);
+  uint64_t sequence = 0;
+  const auto burst = [&](int count) {
+    std::vector<Pending> writes(count);
+    for (Pending& write : writes) write = cluster.Begin(2, {.records = {"1"}, .id = ProposalId{session, sequence++}});
+    return writes;
+  };
+  for (const Pending& write : burst(400)) REQUIRE(cluster.Finish(write).ok());
+  for (const int id : {1, 2, 3}) cluster.At(id).machine->result_padding = limits::kSessionResultBytesMax;
+  int sum = 400;
+  for (const Pending& write : burst(20))
+    CHECK(absl::StripAsciiWhitespace(Verdict(cluster.Finish(write))) == absl::StrCat("ok ", ++sum));
 }
 
 TEST_CASE("Writes with ids that gather behind a hung disk end at their deadlines", "[quorum][bound]") {

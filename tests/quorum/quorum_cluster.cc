@@ -43,7 +43,7 @@ absl::Status Adder::Apply(absl::Span<const CommittedRecord> records) {
     sum += number;
     applied.emplace_back(record.data);
     last_time = record.time;
-    if (record.result != nullptr) *record.result = absl::StrCat(sum);
+    if (record.result != nullptr) *record.result = absl::StrCat(sum, std::string(result_padding, ' '));
   }
   return absl::OkStatus();
 }

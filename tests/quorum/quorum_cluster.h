@@ -35,6 +35,7 @@ class Adder final : public StateMachine {
   std::vector<Leadership> leaderships;
   std::optional<std::string> fails_at;   // returns an error at this record
   std::optional<std::string> throws_at;  // throws at this record
+  size_t result_padding = 0;
 
   std::function<void(size_t records)> on_apply;
 

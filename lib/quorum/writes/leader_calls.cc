@@ -19,6 +19,10 @@ constexpr absl::Duration kCallGathering = absl::Microseconds(200);
 constexpr absl::Duration kPatiencePerCallByte = absl::Microseconds(1);
 constexpr int kPatienceDoublingsMax = 3;
 constexpr absl::Duration kSenderKeptFor = absl::Hours(1);
+// Writes that share a call must not lose their results for each other's size, and a session keeps only small ones. So
+// the call's value may exceed a message, and then travels in pieces, which have this in place of CallAttempt::joined.
+constexpr uint32_t kPieceMark = UINT32_MAX;
+constexpr size_t kPiecedValueBytesMax = size_t{16} * limits::kBatchBytesMax;
 
 void PutAttempt(CallAttempt attempt, std::string* out) {
   AppendLittleEndian(attempt.call, out);
@@ -95,9 +99,9 @@ void LeaderCallServer::Receive(const SideMessage& message) {
 }
 
 void LeaderCallServer::Serve(const SidePeer& from, CallAttempt attempt, const ServedCall& call) {
-  Reply reply = [this, from, attempt](SideResult result) {
+  Reply reply = [this, from, kind = call.kind, attempt](SideResult result) {
     const MutexLock lock(mutex_);
-    finished_.push_back({from, attempt, std::move(result)});
+    finished_.push_back({from, kind, attempt, std::move(result)});
     has_results_.store(true, std::memory_order_release);
   };
   const auto handler = handlers_.find(call.kind);
@@ -113,13 +117,17 @@ void LeaderCallServer::SendResults(OwnResult own) {
     has_results_.store(false, std::memory_order_relaxed);
   }
   std::map<IncarnationId, std::pair<SidePeer, std::string>> answers;
-  for (auto& [to, attempt, result] : finished) {
+  for (auto& [to, kind, attempt, result] : finished) {
     if (to.process.is_zero()) {
       own(attempt, std::move(result));
       continue;
     }
     if (const auto running = senders_[to.process].running.extract(attempt.call)) attempt = running.mapped();
     if (result.ok() && result->size() > limits::kBatchBytesMax) {
+      if (kind == CallKind::kProposeNumbered && result->size() <= kPiecedValueBytesMax) {
+        SendPieces(to, attempt, *result);
+        continue;
+      }
       result = MakeError(Reason::kTooLarge, Outcome::kUnknown,
                          "the write was applied, but its results are too large to be sent to this member");
     }
@@ -133,6 +141,18 @@ void LeaderCallServer::SendResults(OwnResult own) {
     PutSideResult(result, &bytes);
   }
   for (const auto& [process, answer] : answers) link_.Answer(answer.first, SideTopic::kCalls, answer.second);
+}
+
+void LeaderCallServer::SendPieces(const SidePeer& to, CallAttempt attempt, absl::string_view value) {
+  for (size_t at = 0; at < value.size(); at += kCallBytesOnWireMax) {
+    std::string bytes;
+    PutAttempt(attempt, &bytes);
+    AppendLittleEndian(kPieceMark, &bytes);
+    AppendLittleEndian(static_cast<uint32_t>(value.size()), &bytes);
+    AppendLittleEndian(static_cast<uint32_t>(at), &bytes);
+    PutSized(value.substr(at, kCallBytesOnWireMax), &bytes);
+    link_.Answer(to, SideTopic::kCalls, bytes);
+  }
 }
 
 // ---- The caller's end ----
@@ -287,10 +307,25 @@ void LeaderCaller::Receive(const SideMessage& message) {
   for (ByteReader in(message.bytes); !in.AtEnd();) {
     CallAttempt attempt = TakeAttempt(&in);
     attempt.joined = in.Take<uint32_t>();
+    if (attempt.joined == kPieceMark) return TakePiece(attempt, &in);
     SideResult result = TakeSideResult(&in);
     if (!in.ok()) return;
     OnResult(attempt, std::move(result));
   }
+}
+
+// After a lost piece, the call is repeated as after any lost answer.
+void LeaderCaller::TakePiece(CallAttempt attempt, ByteReader* in) {
+  const auto total = in->Take<uint32_t>();
+  const auto at = in->Take<uint32_t>();
+  const absl::string_view piece = TakeSized(in);
+  const auto found = calls_.find(attempt.call);
+  if (!in->ok() || found == calls_.end() || total > kPiecedValueBytesMax) return;
+  Pending& call = found->second;
+  if (at == 0 && std::exchange(call.pieces_attempt, attempt.number) != attempt.number) call.pieces.clear();
+  if (attempt.number != call.pieces_attempt || at != call.pieces.size()) return;
+  absl::StrAppend(&call.pieces, piece);
+  if (call.pieces.size() >= total) Finish(attempt.call, std::move(call.pieces));
 }
 
 void LeaderCaller::OnResult(CallAttempt attempt, SideResult result) {

@@ -76,9 +76,12 @@ class LeaderCallServer {
   };
   struct Finished {
     SidePeer to;
+    CallKind kind;
     CallAttempt attempt;
     SideResult result;
   };
+
+  void SendPieces(const SidePeer& to, CallAttempt attempt, absl::string_view value);
 
   EngineContext& context_;
   SideLink& link_;
@@ -146,12 +149,15 @@ class LeaderCaller {
     bool awaits_result = false;  // of its latest attempt
     RefusalBackoff backoff = {};
     absl::Status last_refusal = {};
+    uint32_t pieces_attempt = 0;
+    std::string pieces = {};  // the beginning of that attempt's value
   };
 
   [[nodiscard]] NodeId KnownLeader() const;
   void WakeAt(uint64_t id, Pending& call, Instant when);
   void LeaveWire(Pending& call);
   void Requeue(uint64_t id, Pending& call);
+  void TakePiece(CallAttempt attempt, ByteReader* in);
   void ServeHere(Instant now);
   void HoldHastyWrites(Instant now, absl::Duration apply_wait);
   void SendToLeader(Instant now);
