@@ -47,7 +47,7 @@ Verdict RunReadSeed(uint64_t seed, const std::string& bug, bool verbose, std::ma
   World world(seed, verbose, {.groups = 2});
   RunFaultsBesideReads(world, absl::Seconds(30));
   hooks.StopBuggify();
-  CheckCure(world);
+  CheckRecovery(world);
   return Judge(world, hooks, counts);
 }
 
