@@ -247,7 +247,8 @@ class ClusterMember {
   // * Other keys don't wait, and QueryAllPartitions waits for no open write.
   // * One key has up to 256 writes, or 128 KiB, in flight at a time, and a WriteAll goes alone. A query between two
   //   writes costs each of them a round trip. If a key gets more writes than that finishes, its oldest waiting ones
-  //   fail with kDeadlineExceeded, as not applied, in the second half of their timeout.
+  //   fail with kDeadlineExceeded, as not applied, in the second half of their timeout. Only the caller sees that:
+  //   health reports no overload.
   //
   // An instance has at most 262,144 open calls, with 128 MiB, and refuses more with kOverloaded. Once it has refused
   // one, it keeps room for the partitions that answer: one partition's calls may take only as much as is still free,

@@ -10,6 +10,9 @@
 //   }
 //
 //   const auto view = member.Read([&] { return store.items(); });  // a copy, which any thread may scan
+//
+// When an old copy of millions of keys is dropped, glibc merges the freed blocks under a lock, and the member can fall
+// silent for 0.4 s. Set `timeouts.silence_min` above that, or a leader may be replaced.
 #ifndef QUORATE_PERSISTENT_MAP_H_
 #define QUORATE_PERSISTENT_MAP_H_
 

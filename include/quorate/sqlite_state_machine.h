@@ -37,6 +37,10 @@
 // * Full-text and R-tree tables work, but a record must not read the inner tables in which SQLite stores them. Nor may
 //   it store the value of FTS5's hidden column, or the result of `MATCH '*reads'`. Both count the connection's own
 //   work, which differs between nodes.
+// * SQLite 3.40 can read freed memory in two uses of FTS5. One is a record that changes `rank`, rolls back to its own
+//   savepoint and then selects `rank`: change it in a record of its own. The other is a change of an index while its
+//   fts5vocab table is being read. A record is refused for that, but not a migration or your statements on db(): copy
+//   the words to an ordinary table first.
 //
 // The leader's run of a record is its trial. If the trial fails, the caller gets kRefused, and the log never has the
 // record. A record that the data or your code refuse is logged, so a repetition gets the same refusal. Migrations
@@ -229,7 +233,7 @@ class SqliteStateMachine : public DiskStateMachine {
   // records that are never committed, a record can be refused after this call, and the call may be repeated.
   // Before the first migration, your own SQL must not end it.
   // Avoid OR ROLLBACK and RAISE(ROLLBACK): like the step limit, they undo the shared transaction, so that its earlier
-  // records run again. ABORT refuses the whole record too.
+  // records run again. A burst of them takes quadratic time. ABORT refuses the whole record too.
   virtual absl::Status ApplyRecord(const CommittedRecord& record) = 0;
   // Opens that transaction, unless it is open. A LoadSnapshot calls this first.
   absl::Status Begin();

@@ -16,8 +16,9 @@
 // * Resource limits. The library raises none. A file that outgrows `ulimit -f` halts the node. If no thread can be
 //   started, the Create functions and Node::Start fail, usually with kOverloaded.
 // * gRPC. It starts only if an option chooses it, or when a caller speaks it to a port. That first connection fails
-//   unless 16 descriptors and 12 to 56 threads are free, depending on the cores. A standalone GrpcListener gives its
-//   clients at most half of `ulimit -n`.
+//   unless 16 descriptors and 12 to 56 threads are free, depending on the cores. Stay well below `ulimit -n` and
+//   `ulimit -u`: gRPC aborts if another thread takes the last descriptors during its start, and can hang whenever it
+//   gets no thread. OpenTcp never starts it. A standalone GrpcListener gives its clients at most half of `ulimit -n`.
 // * The working directory. It may change, because a relative data directory is resolved once, when it is opened. That
 //   directory's parent needn't be readable, but the first start then syncs the whole file system, which can take long.
 // * Name resolution. A slow lookup finishes on its own thread. Neither Shutdown nor the process's exit waits for it.
