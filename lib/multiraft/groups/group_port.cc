@@ -224,6 +224,12 @@ void GroupPort::Receive(const Envelope& envelope, Message message) {
   const bool is_ours = announces || transport::CheckAddress(identity_, message) == transport::Refusal::kNone;
   strand_.Enter([this, sender = envelope.sender, is_ours, message = std::move(message)]() mutable {
     if (handler_ == nullptr) return;
+    // A host answers a founder's question for a replica that it has deleted (Host::AnswerForAbsent). That replica has
+    // no level and isn't back, or the founder would report an old release, and ask again after each round trip.
+    if (sender.quorate_version == 0 && std::holds_alternative<ProbeResponse>(message.body)) {
+      if (is_ours) handler_->OnMessage(std::move(message));
+      return;
+    }
     Replica& replica = ReplicaOn(sender.self.id);
     replica.directory = sender.self.directory;
     replica.heard_at = ports_.links->version();

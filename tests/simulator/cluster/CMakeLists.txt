@@ -41,7 +41,7 @@ cluster_simulator_test(_far 1..12,785973760560 13..50 --far --twice)
 cluster_simulator_test(_workers 3..22 23..100,150,406,1005,270303000018 --workers)
 cluster_simulator_test(_workers_determinism 1,2 3..10 --workers --twice)
 cluster_simulator_test(_recoveries 1..6 7..30 --recoveries)
-cluster_simulator_test(_raft 2..9,2158,270104000857 10..40,143,362,527,576,2104,7343,270105000325,270105000349,270403000186,270403000590,270603000784 --raft)
+cluster_simulator_test(_raft 2..9,179,2158,270104000857 10..40,91,143,362,527,576,817,2104,7343,270105000325,270105000349,270403000186,270403000590,270603000784 --raft)
 cluster_simulator_test(_raft_determinism 1 2..4 --raft --twice)
 cluster_simulator_test(_timers 1,2 3..8 --timers --twice)
 # Each of these recovers a partition without data, whose log begins without a level, and so without a time.
