@@ -1,6 +1,6 @@
 quorate_room(quorum
   SOURCES
-    engine.cc engine_shutdown.cc host_node.cc pending.cc quorum_node.cc recover.cc snapshot_file.cc snapshot_schedule.cc
+    engine.cc host_node.cc pending.cc quorum_node.cc recover.cc snapshot_file.cc snapshot_schedule.cc
     snapshot_worker.cc watchers.cc
     admin/comparison/comparisons.cc admin/comparison/digest_taker.cc admin/comparison/replica_comparison.cc
     admin/comparison/soundness.cc
